@@ -37,7 +37,7 @@ export const KEPT_OBJECTS: readonly RegExp[] = [
   /^(Leases\.(granted|checkpointed)|LeaseTimers\.timers|SharedLeases\.#(leases|further))$/,
   // The permits of a rate limiter's keys, up to 32 MiB. Those older than two windows go as new keys come.
   /^KeyMemory\.#(active|idle|oldest|newest)$/,
-  // The last 1,000 closed namespaces, and 1,000 prefixes of collections.
+  // The last 1,000 closed or collected namespaces, and 1,000 prefixes of collections.
   /^UsedPrefixes\.#(views|closed|namespaces)$/,
   // A member's clients for the last 100 namespaces whose workers have left.
   /^QueueHost\.#(stores|unused)$/,

@@ -71,7 +71,7 @@ export class BackedStore extends BackedKeyValueStore implements Store {
     this.#shared = shared ?? {
       root: this,
       backend,
-      namespaces: new OpenNamespaces(),
+      namespaces: new OpenNamespaces(backend.clock, (prefix) => this.#shared.prefixes.onClosed(prefix)),
       prefixes: new UsedPrefixes(),
       collections: new CollectionCaches(),
       limiterMemory: new KeyMemory(backend.clock),
@@ -146,6 +146,11 @@ export class BackedStore extends BackedKeyValueStore implements Store {
   #closeAlone(): void {
     this.#shared.namespaces.delete(this.prefix, this);
     void super.close();
+  }
+
+  /** Keeps a dropped namespace, because a new view would be granted new leases, and the store's leases are limited. */
+  protected override onSharedLease(ttlSeconds: number): void {
+    this.#shared.namespaces.keep(this.prefix, this, ttlSeconds * 1_000);
   }
 
   protected override closedMessage(): string {

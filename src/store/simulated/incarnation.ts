@@ -109,6 +109,7 @@ export class Incarnation implements HostedCode {
       random: () => random.between(0, 1),
       wait: (ms, signal) => this.#wait(ms, signal),
       after: (ms, call) => this.#setTimer(ms, call),
+      isSimulated: true,
       keepProcess,
       process: { host: node, pid: incarnation },
     };

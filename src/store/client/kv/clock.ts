@@ -22,6 +22,8 @@ export interface Clock {
   afterUnfaked?(ms: number, call: () => void): () => void;
   /** Whether a test's fake timers are installed, so that time may stand still. @internal */
   isFaked?(): boolean;
+  /** Whether this is a simulation's clock, whose runs must be repeatable. @internal */
+  readonly isSimulated?: true;
   /** Keeps the process alive until the returned function is called. A pending promise alone does not. */
   keepProcess(): () => void;
   /** The process in which the client runs. @internal */

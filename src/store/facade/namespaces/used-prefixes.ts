@@ -24,8 +24,8 @@ interface ViewUses {
 }
 
 /**
- * Number of closed namespaces that are still tracked for overlaps, because a program may close its namespace after each
- * request.
+ * Number of closed or collected namespaces that are still tracked for overlaps, because a program may close or drop its
+ * namespace after each request.
  */
 const CLOSED_NAMESPACES_MAX = 1_000;
 /**
@@ -51,7 +51,8 @@ export class UsedPrefixes {
 
   onOpened(prefix: Uint8Array): void {
     const namespace = toByteString(prefix);
-    if (this.#closed.delete(namespace)) return;
+    this.#closed.delete(namespace);
+    if (this.#views.has(namespace)) return;
     this.#views.set(namespace, noUses());
     this.#namespaces.splice(this.#countUpTo(namespace), 0, namespace);
     this.#longestNamespace = Math.max(this.#longestNamespace, namespace.length);

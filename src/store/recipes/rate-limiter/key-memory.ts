@@ -27,6 +27,8 @@ export interface PackedState {
 export interface ActiveKey {
   /** Whether a `take()` call for this key is pending. */
   readonly isServing: boolean;
+  /** Whether its namespace was closed, so that it cannot serve a view that was opened since. */
+  readonly isClosed: boolean;
   pack(): PackedState;
 }
 
@@ -65,16 +67,9 @@ export class KeyMemory<Key extends ActiveKey> {
   /** Number of new keys until the next sweep. */
   #keysUntilSweep = SWEEP_INTERVAL_KEYS_MIN;
   #isTrimScheduled = false;
-  #scopeCount = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
-  }
-
-  /** Returns a new id prefix, which separates the keys of one namespace from those of the others. */
-  newScope(): string {
-    this.#scopeCount += 1;
-    return `${this.#scopeCount}/`;
   }
 
   /**
@@ -85,7 +80,7 @@ export class KeyMemory<Key extends ActiveKey> {
    */
   activate(id: string, create: (packed: PackedState | null) => Key): Key {
     const active = this.#active.get(id);
-    if (active !== undefined) return active;
+    if (active !== undefined && !active.isClosed) return active;
     const idle = this.#idle.get(id) ?? null;
     if (idle === null) this.#sweepIfDue();
     else this.#remove(idle);

@@ -1,6 +1,7 @@
 /** The rate limiter's API and request batching. `permits.ts` has the algorithm. */
 
 import { describe } from '../../../kernel/text/describe-value.ts';
+import { toByteString } from '../../api/byte-string.ts';
 import { untilAborted } from '../../api/calls/until-aborted.ts';
 import { toBytes } from '../../client/kv/bytes.ts';
 import { rejectForCaller } from '../../client/kv/caller-stack.ts';
@@ -9,6 +10,7 @@ import type { KeyValueStore } from '../../client/kv/key-value-store.ts';
 import { CALL_OPTIONS, type CallOptions } from '../../client/kv/options/call-options.ts';
 import { checkOptions } from '../../client/kv/options/check-options.ts';
 import { keysRead } from '../../client/kv/results.ts';
+import { isClosedNamespace, prefixOf } from '../../client/kv/scope.ts';
 import { asRecipe } from '../../client/kv/transact/bodies.ts';
 import { keyPrefix } from '../names.ts';
 import { type ActiveKey, KeyMemory, type LeaseExpiry, type PackedState } from './key-memory.ts';
@@ -54,17 +56,17 @@ export class RateLimiters {
   readonly #store: KeyValueStore;
   readonly #secondsLeft: SecondsLeft;
   readonly #memory: LimiterMemory;
-  readonly #scope: string;
 
   constructor(store: KeyValueStore, secondsLeft: SecondsLeft, memory: LimiterMemory = new KeyMemory(store.clock)) {
     this.#store = store;
     this.#secondsLeft = secondsLeft;
     this.#memory = memory;
-    this.#scope = memory.newScope();
   }
 
   named(name: string, options: RateLimit): RateLimiter {
     const prefix = keyPrefix('limiter', name);
+    // The memory is by prefix, so that it outlasts a namespace that the program drops after each call.
+    const scope = `${encodeURIComponent(toByteString(prefixOf(this.#store)))}/`;
     const rate = validRateLimit('rateLimiter()', options);
     return {
       take: async (key = '', callOptions = {}) => {
@@ -73,13 +75,13 @@ export class RateLimiters {
         toBytes(key, "a rate limiter's key");
         checkOptions('take()', callOptions, CALL_OPTIONS);
         callOptions.signal?.throwIfAborted();
-        return this.#limitedKey(`${prefix}${encodeURIComponent(key)}/`, rate).take(callOptions.signal);
+        return this.#limitedKey(scope, `${prefix}${encodeURIComponent(key)}/`, rate).take(callOptions.signal);
       },
     };
   }
 
-  #limitedKey(prefix: string, rate: RateLimit): LimitedKey {
-    const id = `${this.#scope}${prefix}${rate.limit}/${rate.windowMs}`;
+  #limitedKey(scope: string, prefix: string, rate: RateLimit): LimitedKey {
+    const id = `${scope}${prefix}${rate.limit}/${rate.windowMs}`;
     return this.#memory.activate(id, (packed) => {
       const created = new LimitedKey(this.#store, prefix, rate, this.#secondsLeft, () => this.#memory.onIdle(id));
       if (packed !== null) created.resume(packed);
@@ -113,6 +115,10 @@ class LimitedKey implements ActiveKey {
 
   get isServing(): boolean {
     return this.#isServing;
+  }
+
+  get isClosed(): boolean {
+    return isClosedNamespace(this.#store);
   }
 
   pack(): PackedState {
