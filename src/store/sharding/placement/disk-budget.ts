@@ -2,9 +2,11 @@
  * Accounts for the nodes' disk space in placement. Each disk has a margin of free space:
  *
  * - A node with less than its margin is *filling*, and replicas move away from it.
- * - A replica moves for balance or diversity only to a node that keeps two margins. The gap prevents oscillation.
+ * - A replica moves for balance only to a node that keeps two margins. The gap prevents oscillation.
  *   If all disks are about equally tight, as when the nodes share one, it may move with less.
  * - A new group or a repair prefers a node that keeps its margin, and otherwise takes any node on which it fits.
+ * - Failure domains come before margins. No replica moves for space into a domain that holds more of its group, because
+ *   a full disk only refuses writes, while the loss of a domain with a majority loses acknowledged ones.
  *
  * Free pages in the data file count as free space. But a node whose log lacks space outside the file stays low until
  * the file shrinks, which it does only when it is mostly free. Such a node loses most replicas before it regains some.
@@ -93,7 +95,7 @@ export class DiskBudget {
   fits(node: NodeId, bytes: number, margins: Margins): boolean {
     const leftBytes = this.availableBytes(node) - diskBytesFor(bytes);
     if (leftBytes > margins * this.marginBytes(node)) return true;
-    // Without this exception, nodes that share a nearly full disk would never be balanced or spread over domains.
+    // Without this exception, nodes that share a nearly full disk would never be balanced.
     const isComparable = leftBytes > COMPARABLE_SHARE * this.freeBytesMax;
     return margins === 2 && isComparable && (this.isTight || leftBytes > this.marginBytes(node));
   }

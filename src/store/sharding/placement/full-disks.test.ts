@@ -9,7 +9,7 @@ import { REPLICA_MANAGER } from '../map.ts';
 import { findFullGroups } from './disk-budget.ts';
 import { Layout } from './layout.ts';
 import { PlacedCluster } from './placed.fixture.ts';
-import { describeObstacles, planMoves } from './policy.ts';
+import { describeObstacles, planCoreChange, planMoves } from './policy.ts';
 import { DEFAULT_SETTINGS } from './settings.ts';
 
 const NONE = new Set();
@@ -103,6 +103,8 @@ function viewOf(capacities, groups, overhead = 1) {
   return { settings: DEFAULT_SETTINGS, nodes, groups: views, splits: [] };
 }
 
+const domainsOf = (nodes) => new Set(nodes.map((node) => node % 3)).size;
+
 test('nodes that do not report their free space get replicas, and lose them only when low on space', () => {
   assert.equal(new Layout(viewOf([null, null, null], [])).placeNewGroup(1e12).length, 3);
   const view = viewOf([null, null, null, null], [{ replicas: [...'012'], bytes: 1e12 }]);
@@ -158,6 +160,7 @@ test('with any disk sizes, replica moves converge and fill no disk', async () =>
       const moves = planMoves(before, NONE);
       if (moves.size === 0) return;
       assert(rounds < 50, 'the moves oscillate');
+      for (const [at, { to }] of moves) assert(domainsOf(to) >= domainsOf(groups[at].replicas), 'a domain is lost');
       groups = groups.map((one, at) => ({ ...one, replicas: moves.get(at)?.to ?? one.replicas }));
       for (const [at, { isLowOnSpace }] of viewOf(sizes, groups, factor).nodes.entries())
         assert(!isLowOnSpace || before.nodes[at].isLowOnSpace);
@@ -170,4 +173,49 @@ test('a move off a filling disk counts as a drain, so that it is never abandoned
   const view = viewOf([1e11, 1e11, 1e11, 1e11], [{ replicas: [...'012'], bytes: 1e9 }]);
   view.nodes[0].disk.freeBytes = 1e9;
   assert.deepEqual([...planMoves(view, NONE).values()], [{ to: [...'123'], why: 'drain' }]);
+});
+
+test('a replica or core voter stays on a filling or full disk rather than share a failure domain', () => {
+  for (const capacity of [105, 100]) {
+    const view = viewOf([1e6, 1e6, capacity, 1e6], [{ replicas: [...'012'], bytes: 100 }]);
+    for (const node of view.nodes.slice(0, 3)) node.core = 'voter';
+    assert.deepEqual([planMoves(view, NONE).size, planCoreChange(view)], [0, null]);
+  }
+});
+
+test('a replica that must stay on its filling disk does not hold back the others', () => {
+  const view = viewOf([1e6, 105, 105, 1e6], [{ replicas: [...'120'], bytes: 100 }]);
+  view.nodes[3].domain = '2';
+  assert.deepEqual(planMoves(view, NONE).get(0).to, [...'103']);
+});
+
+test('a group rejects writes rather than share a failure domain, and reports why', () => {
+  const groups = [{ replicas: [...'012'], bytes: 100 }];
+  const view = viewOf([1e6, 100, 100, 1e6], groups);
+  assert.equal(planMoves(view, NONE).size, 0);
+  assert.match(describeObstacles(view).join(), /group 0 rejects writes, because 1 and 2 are low .* failure domain/);
+  const grown = viewOf([1e6, 100, 100, 1e6, 1e6], groups);
+  assert.deepEqual([planMoves(grown, NONE).get(0).to, describeObstacles(grown)], [[...'024'], []]);
+});
+
+test('a replica takes a filling disk in its own failure domain before an empty disk in a shared one', () => {
+  const view = viewOf([1e6, 1e6, 1e6, 1e6], [{ replicas: [...'013'], bytes: 100 }]);
+  view.nodes[2].disk.freeBytes = 1_000;
+  assert.equal(domainsOf(new Layout(view).placeNewGroup(100)), 3);
+  assert.equal(domainsOf(planMoves(view, NONE).get(0).to), 3);
+  assert.deepEqual(describeObstacles(view), []);
+});
+
+test('a group that shares a failure domain for lack of disk space is reported', () => {
+  for (const capacity of [150, 0]) {
+    const view = viewOf([1e6, 1e6, capacity, 1e6], [{ replicas: [...'013'], bytes: 100 }]);
+    assert.match(describeObstacles(view).join(), /group 0 has replicas that share a failure domain, because 2 lacks/);
+  }
+});
+
+test('if a move off two full disks loses a target, the replica in the same failure domain stays', () => {
+  const move = { from: [...'012'], to: [...'234'], why: 'drain' };
+  const view = viewOf([100, 100, 1e6, 1e6, 1e6], [{ replicas: [...'01234'], bytes: 100, move }]);
+  view.nodes[4].health = 'dead';
+  assert.deepEqual(planMoves(view, NONE).get(0).to, [...'231']);
 });

@@ -103,10 +103,13 @@ export class Layout {
 
   /**
    * Chooses a node for a required replica. Picks a node whose disk the replica would nearly fill only if there is no
-   * other.
+   * other, or if every other shares more of a failure domain with `others`.
    */
   bestCandidate(others: readonly NodeId[], bytes: number): NodeId | undefined {
-    return this.candidateWithRoom(others, bytes, 1) ?? this.candidateWithRoom(others, bytes, 0);
+    const roomy = this.candidateWithRoom(others, bytes, 1);
+    const tight = this.candidateWithRoom(others, bytes, 0);
+    if (roomy === undefined || tight === undefined) return tight;
+    return this.domainOverlap(tight, others) < this.domainOverlap(roomy, others) ? tight : roomy;
   }
 
   /**
@@ -133,6 +136,12 @@ export class Layout {
   domainOverlap(node: NodeId, others: readonly NodeId[]): number {
     const domain = this.domain(node);
     return others.reduce((sum, other) => (other === node ? sum : sum + levelsShared(domain, this.domain(other))), 0);
+  }
+
+  /** Whether the nodes `to` are spread over failure domains at least as well as the nodes `from`. */
+  keepsDiversity(from: readonly NodeId[], to: readonly NodeId[]): boolean {
+    const overlap = (nodes: readonly NodeId[]) => nodes.reduce((sum, node) => sum + this.domainOverlap(node, nodes), 0);
+    return overlap(to) <= overlap(from);
   }
 
   hasQuorum({ group, move, replicas }: Pick<GroupView, 'group' | 'move' | 'replicas'>): boolean {

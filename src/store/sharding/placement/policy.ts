@@ -10,11 +10,14 @@ import { formatBytes } from '../../../kernel/size.ts';
 import { type MembershipChange, without } from '../../../replication/membership/membership.ts';
 import { type GroupId, LEASES } from '../../api/shard.ts';
 import { CORE, groupsInMerge, type Move } from '../map.ts';
-import { diskBytesFor, findFullGroups, findFullVoters } from './disk-budget.ts';
+import { diskBytesFor, findFullGroups, findFullVoters, isLowOnSpace } from './disk-budget.ts';
 import { type ClusterView, Layout, MARGIN, targetReplicas } from './layout.ts';
 import type { GroupView } from './messages.ts';
 import { describeQuarantined } from './quarantined.ts';
 import { AUTOMATIC_MOVES_OFF, describeSkippedRepairs } from './under-replication.ts';
+
+const ONLY_SHARED_DOMAINS =
+  "every node with space shares a failure domain with another replica: free some space, or add a node to a full node's domain";
 
 export type Moves = Map<GroupId, Omit<Move, 'from'>>;
 
@@ -106,6 +109,7 @@ function divertMove(group: GroupId, { from, to }: Move, bytes: number, layout: L
   if (failed === undefined) return null;
   const others = without(to, failed);
   const leaving = from.filter((node) => !to.includes(node) && layout.isUsable(node, group));
+  leaving.sort((a, b) => layout.domainOverlap(a, others) - layout.domainOverlap(b, others));
   const next = leaving[0] ?? layout.bestCandidate(others, bytes);
   if (next !== undefined) return [...others, next];
   return 2 * others.length > from.length ? others : null;
@@ -135,7 +139,8 @@ function replaceDeadReplica(
 
 /**
  * Moves replicas off full disks, so that a group that rejects writes accepts them again. A single move must give it a
- * majority with space, because a move finishes only when a majority has flushed the new membership.
+ * majority with space, because a move finishes only when a majority has flushed the new membership. The group
+ * keeps rejecting writes if every move would crowd a failure domain.
  */
 function replaceFullReplica(
   nodes: readonly NodeId[],
@@ -143,23 +148,28 @@ function replaceFullReplica(
   bytes: number,
   layout: Layout,
 ): readonly NodeId[] | null {
-  const [full] = findFullVoters(nodes, layout.nodes).filter((node) => layout.isLive(node));
-  const to = replaceReplica(full, nodes, count, bytes, layout);
-  return to && (replaceFullReplica(to, count, bytes, layout) ?? to);
+  const full = findFullVoters(nodes, layout.nodes).filter((node) => layout.isLive(node));
+  for (const node of full.sort((a, b) => layout.domainOverlap(b, nodes) - layout.domainOverlap(a, nodes))) {
+    const to = replaceReplica(node, nodes, count, bytes, layout);
+    if (to !== null && layout.keepsDiversity(nodes, to)) return replaceFullReplica(to, count, bytes, layout) ?? to;
+  }
+  return null;
 }
 
-/** Moves a replica away before its disk is full, unless that would only make another disk fill. */
+/** Moves a replica away before its disk is full, unless that would make another disk fill, or crowd a failure domain. */
 function leaveFillingDisk(
   nodes: readonly NodeId[],
   _count: number,
   bytes: number,
   layout: Layout,
 ): readonly NodeId[] | null {
-  const filling = nodes.find((node) => layout.disks.isFilling(node));
-  if (filling === undefined || layout.isOutage) return null;
-  const others = without(nodes, filling);
-  const next = layout.candidateWithRoom(others, bytes, 1);
-  return next === undefined ? null : [...others, next];
+  if (layout.isOutage) return null;
+  for (const filling of nodes.filter((node) => layout.disks.isFilling(node))) {
+    const others = without(nodes, filling);
+    const next = layout.candidateWithRoom(others, bytes, 1);
+    if (next !== undefined && layout.keepsDiversity(nodes, [...others, next])) return [...others, next];
+  }
+  return null;
 }
 
 function replaceDrainingReplica(
@@ -208,7 +218,7 @@ function spreadOverDomains(
   if (nodes.every((node) => layout.domainOverlap(node, nodes) === 0)) return null;
   const [worst, ...others] = worstFirst(nodes, layout);
   assert(worst !== undefined, 'a group whose replicas share a failure domain must have a replica');
-  const next = layout.isLive(worst) ? layout.candidateWithRoom(others, bytes, 2) : undefined;
+  const next = layout.isLive(worst) ? layout.bestCandidate(others, bytes) : undefined;
   return next !== undefined && layout.domainOverlap(next, others) < layout.domainOverlap(worst, others)
     ? [...others, next]
     : null;
@@ -289,6 +299,7 @@ export function describeObstacles(view: ClusterView): string[] {
       few,
     ...describeSkippedRepairs(view, layout),
     ...describeSpaceObstacles(view, layout),
+    ...describeCrowdedDomains(view, layout),
   ].filter((sentence) => sentence !== false);
 }
 
@@ -307,8 +318,31 @@ function describeSpaceObstacles(view: ClusterView, layout: Layout): string[] {
       const hasHost = view.nodes.some(({ node }) => layout.acceptsReplicas(node) && !replicas.includes(node));
       return hasHost && !fits ? `group ${group} needs a new replica, but ${noRoom}` : [];
     }
-    if (fits && settings.movesMax > 0) return [];
+    const canMove = replaceFullReplica(replicas, settings.replicas, bytes, layout) !== null;
+    if ((canMove && settings.movesMax > 0) || (fits && !layout.hasQuorum(one))) return [];
     const cause = `${low.join(' and ')} ${low.length === 1 ? 'is' : 'are'} low on disk space`;
-    return `group ${group} rejects writes, because ${cause}, and ${fits ? AUTOMATIC_MOVES_OFF : noRoom}`;
+    const obstacle = fits ? ONLY_SHARED_DOMAINS : noRoom;
+    return `group ${group} rejects writes, because ${cause}, and ${canMove ? AUTOMATIC_MOVES_OFF : obstacle}`;
+  });
+}
+
+/** Describes the groups that only a lack of disk space keeps from spreading over more failure domains. */
+function describeCrowdedDomains({ groups, nodes }: ClusterView, layout: Layout): string[] {
+  return groups.flatMap((one) => {
+    const { group, replicas, move } = one;
+    const [worst, ...others] = worstFirst(replicas, layout);
+    if (move !== null || worst === undefined || layout.domainOverlap(worst, others) === 0) return [];
+    const bytes = layout.disks.sizeOf(one);
+    const better = nodes.filter(
+      ({ node }) =>
+        layout.isLive(node) &&
+        !layout.isDraining(node) &&
+        !replicas.includes(node) &&
+        layout.domainOverlap(node, others) < layout.domainOverlap(worst, others),
+    );
+    const [first] = better;
+    if (first === undefined || better.some((view) => !isLowOnSpace(view) && layout.disks.fits(view.node, bytes, 0)))
+      return [];
+    return `group ${group} has replicas that share a failure domain, because ${first.node} lacks the disk space for one: free some space there, or add a node to the domain ${first.domain}`;
   });
 }
