@@ -2,6 +2,7 @@ import { existsSync, mkdirSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { Database, RootDatabase } from 'lmdb';
 import { numberedStorage, storageNumber } from '../../../kernel/child-processes.ts';
+import { withCloseOnExec } from '../close-on-exec.ts';
 import { DirectoryGuard } from '../directory/guard.ts';
 import { syncDirectoryNow } from '../disk.ts';
 import type { StorageEngine } from '../durable-storage.ts';
@@ -348,7 +349,7 @@ export class LmdbEngine implements StorageEngine {
  */
 function openAsReader(environment: string): RootDatabase<Buffer, string> {
   mkdirSync(environment, { recursive: true, mode: 0o700 });
-  const root = runBeforeExit(() => openEnvironment(environment));
+  const root = runBeforeExit(() => withCloseOnExec(dataFileOf(environment), () => openEnvironment(environment)));
   // LMDB creates world-readable files, so restrict them. `openNodeData` reports any that cannot be restricted.
   for (const path of [dataFileOf(environment), lockFileOf(environment)]) closeToOthers(path);
   root.useReadTransaction().done();

@@ -13,7 +13,7 @@ import { dataFileMappings, loadGlibc, MADV_NORMAL, MADV_RANDOM, type Mapping } f
 import { pageCacheBytesMax } from '../machine-memory.ts';
 import { realNow } from '../time.ts';
 
-/** Readahead control needs Linux and koffi, which we test only on Node. */
+/** Readahead control needs Linux and koffi. We test it only on Node. */
 const IS_SUPPORTED = process.platform === 'linux' && !('bun' in process.versions || 'deno' in process.versions);
 const SETTLED = Promise.resolve();
 
