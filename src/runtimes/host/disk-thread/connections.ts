@@ -149,7 +149,7 @@ function startDiskThread(): Thread | null {
 
 function isWorkingDirectoryDeleted(): boolean {
   try {
-    realpathSync.native(/* `process.cwd()` may return a cached value */ '.'); // `process.cwd()` may answer from its cache
+    realpathSync.native(/* turbopackIgnore: true */ '.'); // `process.cwd()` may return a cached value
     return false;
   } catch (error) {
     return isMissing(error);
