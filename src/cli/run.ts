@@ -59,8 +59,8 @@ export async function run(typed: readonly string[], unescaped: Terminal): Promis
 }
 
 /**
- * Describes a failed write to stdout. It says that the change took effect, so that a script does not assume that a
- * retry is safe.
+ * Describes a failed write to stdout. It says that any change still takes effect, so that a script does not assume that
+ * a retry is safe.
  */
 function describeLostOutput({ output = 'result' }: Command, { message }: OutputError): string {
   return output === 'result' ? `${message}. Only the output is lost: any change still takes effect` : message;

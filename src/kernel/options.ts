@@ -49,8 +49,8 @@ const EXPECTED = {
 };
 
 /**
- * Returns the message with which a call refuses these options, or null if it accepts them.
- * @param subject  what has the options, as users write it: `put()`, or `"backup"` for an option that has its own
+ * Validates options against `table`. Returns an error message, or null if they are valid.
+ * @param subject  name of the call or parent option for the message, such as `put()` or `"backup"`
  */
 export function optionsProblem(subject: string, options: unknown, table: OptionTable): string | null {
   if (options === undefined) return null;

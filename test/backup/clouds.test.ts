@@ -1,4 +1,7 @@
-/** Roles, proxies and short outages, as a program and the command line meet them. Every server is a mock on loopback. */
+/**
+ * Tests backups with temporary credentials, proxies and short outages, through the library and the CLI. Every server is
+ * a mock on loopback.
+ */
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -43,7 +46,7 @@ async function backUpWrite(store) {
 }
 
 for (const kind of ['plain', 'shared', 'cluster']) {
-  test(`a ${kind} store renews its credentials, and outlasts a failure of their function`, async (t) => {
+  test(`a ${kind} store renews its credentials, and survives a failure of the credentials function`, async (t) => {
     const { root, data, gateway, bucket } = await setUp(t);
     let isDown = false;
     const credentials = async () => (isDown ? assert.fail('hunter2') : gateway.issue());
@@ -71,7 +74,7 @@ for (const kind of ['plain', 'shared', 'cluster']) {
     await assert.rejects(open(join(root, 'empty'), options), refusal);
   });
 
-  test(`a call for credentials that hangs does not keep the program of a ${kind} store alive`, async (t) => {
+  test(`a hung credentials call does not keep the process of a ${kind} store alive`, async (t) => {
     const { data, program, bucket } = await setUp(t);
     const options = await optionsOf(kind);
     await (await open(data, options)).close();
@@ -83,7 +86,7 @@ for (const kind of ['plain', 'shared', 'cluster']) {
   });
 }
 
-test('the next owner of a shared directory calls its own function', async (t) => {
+test('the next owner of a shared directory calls its own credentials function', async (t) => {
   const { data, gateway, bucket } = await setUp(t);
   const callers: string[] = [];
   const openAs = (name: string) => {
@@ -99,7 +102,7 @@ test('the next owner of a shared directory calls its own function', async (t) =>
   assert.equal(callers.at(-1), 'second');
 });
 
-test('a new store is refused without credentials, and for a wrong option', async (t) => {
+test('a new store is refused without credentials, or with an invalid option', async (t) => {
   const { root, data, bucket } = await setUp(t);
   const credentials = () => Promise.reject(new Error('hunter2'));
   for (const [backup, code, message] of [
@@ -193,7 +196,7 @@ test('--aws-credentials says how to install its package', async (t) => {
   await node([...words, '--aws-credentials']).complaint(/npm install @aws-sdk\/credential-provider-node/);
 });
 
-test("a command ends although the SDK's request for credentials hangs", async (t) => {
+test("a command exits even if the SDK's request for credentials hangs", async (t) => {
   const { root, gateway, node } = await setUp(t);
   gateway.intercept = () => new Promise(() => {});
   writeFileSync(join(root, 'token'), 'token');

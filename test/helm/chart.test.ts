@@ -187,7 +187,7 @@ describe('the Helm chart', { skip: skipWithout('helm') }, () => {
     assert.doesNotMatch(stdout.replaceAll(/^#.*/gm, ''), /shop(?!-coterie|-job-store)/);
   });
 
-  it('says what is wrong with a value', async () => {
+  it('reports invalid values', async () => {
     for (const [value, error] of [
       ['members=4', /members.* one of.* 3, 5/],
       ['podLabels.app=x', /podLabels.app is set by the chart/],

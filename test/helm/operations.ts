@@ -1,7 +1,7 @@
 /**
  * Runs the commands of docs/operations/helm.md against a real Kubernetes control plane, with `Kubelet` in place of the
  * nodes. test/release/release.long.test.ts starts it in private network, mount and process namespaces, so the kernel
- * removes all that it leaves.
+ * cleans up everything that it leaves behind.
  */
 import assert from 'node:assert/strict';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';

@@ -11,7 +11,7 @@ import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 /** Below the project's root, where imports of dependencies resolve. */
 const UNPACKED = join(import.meta.dirname, '../../.tmp/releases');
-/** The modules with which a release's members and clients begin. */
+/** Entry modules of a release's members and clients. */
 const RELEASE_MODULES =
   'src/{cli/{main,run,start,processes/readiness,commands/{,run/}serve},store/server/{index,start,etcd},store/client/index,exports/coterie}.ts';
 
@@ -67,7 +67,7 @@ export async function unpackRelease(commit: Commit): Promise<Release> {
     extract(commit, 'source', incomplete);
     await rename(incomplete, checkout).catch(async (error) => {
       await rm(incomplete, { recursive: true });
-      if (!existsSync(checkout)) throw error; // else another test file was faster
+      if (!existsSync(checkout)) throw error; // if it exists, another test file extracted it first
     });
   }
   fillCompileCache(globSync(RELEASE_MODULES, { cwd: checkout }).map((file) => join(checkout, file)));

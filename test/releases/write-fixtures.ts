@@ -1,5 +1,5 @@
 /**
- * Has a release write the fixtures in test/releases/COMMIT. Run it once, when the release is made:
+ * Uses a release to write the fixtures in test/releases/COMMIT. Run it once, when the release is made:
  *
  *     node test/releases/write-fixtures.ts CHECKOUT COMMIT [FIXTURE...]
  *
@@ -51,7 +51,7 @@ const FIXTURES = {
   lab,
   chunks,
 };
-/** These are written only if they are named. */
+/** Fixtures that are written only if the command line names them. */
 const OPTIONAL_FIXTURES = { 'early-jobs': earlyJobs };
 /** A trace may be cut between any two lines. */
 const TRACE_LINES = 400;
@@ -311,7 +311,7 @@ async function restartLosing({ nodes }: Members, commands: string): Promise<void
   await Promise.all(nodes.map((node) => node.start()));
 }
 
-/** Members flush by themselves after a while, and only then is a state in their database files. */
+/** Members flush automatically after a while, and only then do their database files contain the state. */
 async function untilStored({ nodes }: Members, isReached: (groups: StoredGroup[]) => boolean): Promise<void> {
   for (const { directory } of nodes) {
     let stored: StoredGroup[] = [];

@@ -1,4 +1,7 @@
-/** What users may notice of each event, and what each operation may cost. Change a figure only with its page in docs/. */
+/**
+ * Budgets for the user-visible impact of each event, and for the cost of each operation. Change a figure only together
+ * with its page in docs/.
+ */
 import type { Topology } from './deployment.ts';
 import { CLOCK_STEP_MS, type EventName, OUTAGE_MS } from './events.ts';
 import type { Safeguard } from './meter.ts';
@@ -14,7 +17,7 @@ export const HANDOVER = 2 * UNNOTICED;
 export const RECOVERY = 2_000;
 /** operations/sharding.md, "Range or hash sharding": keys "pause for well under a second". */
 const HANDOFF = 500;
-/** The clients of a node whose link a copy fills are slow, but within their timeout. */
+/** While a copy saturates a node's link, its clients are slow, but do not time out. */
 const TIMEOUT = 5_000;
 
 /** operations/sharding.md: a transaction that was sent just as a group failed may end with `unknownOutcome`. */
@@ -25,9 +28,11 @@ export interface Budget {
   readonly mayFail: readonly string[];
   /** How much longer an operation may take than the slowest of its kind in the control run. */
   readonly extraMs: number;
-  /** Time after the event from which on delays and costs are as in the control run, and no safeguard fires. */
+  /**
+   * Time after the event by which delays and costs must be back to those of the control run, with no safeguard firing.
+   */
   readonly settlesMs: number;
-  /** The safeguards whose cause is part of the event. */
+  /** The safeguards that the event may legitimately trigger. */
   readonly mayFire: readonly Safeguard[];
 }
 
@@ -40,7 +45,7 @@ export const BUDGETS: readonly (readonly [EventName, Topology | 'both', Budget])
   // operations/members.md: members "can be added, replaced and removed while clients write".
   ['replaced member',         'single group', { mayFail: [],             extraMs: FAILOVER,                 settlesMs: FAILOVER, mayFire: [] }],
   ['replaced member',         'sharded',      { mayFail: [],             extraMs: FAILOVER + RECOVERY,      settlesMs: FAILOVER, mayFire: ['transaction recovery'] }],
-  // internals/sharding.md: a balancing move never throttles writes, and no other copy does while it gains.
+  // internals/sharding.md: a balancing move never throttles writes, and no other copy does while it is catching up.
   ['slower node',             'single group', NO_EFFECT],
   ['slower node',             'sharded',      { mayFail: [],             extraMs: HANDOVER,                 settlesMs: FAILOVER, mayFire: [] }],
   ['slower node with clients','sharded',      { mayFail: [],             extraMs: TIMEOUT,                  settlesMs: FAILOVER, mayFire: [] }],

@@ -32,7 +32,8 @@ function readAfterSuspension(topology: Topology, options: DeploymentOptions): Pr
     await read();
 
     const cut = simulation.partition([...'ab'].flatMap((peer) => [[peer, 'c'] as const, ['c', peer] as const]));
-    simulation.clockMs('c'); // a simulated clock that is set back stays at its last reading
+    // Read the clock before setting it back. It never returns less than its last reading, so it appears frozen.
+    simulation.clockMs('c');
     simulation.jumpClock('c', -SUSPENSION_MS);
     simulation.pause('c', SUSPENSION_MS);
     await Promise.all([atFollower.put('key', 'new'), deployment.sleep(SUSPENSION_MS)]);

@@ -27,8 +27,8 @@ export function parseFile(given: Arguments): string | null {
 }
 
 /**
- * Returns a signal that Ctrl-C aborts with an error that states `outcome`. Returns undefined if FILE is a named pipe: a
- * blocked read or write on it cannot be cancelled, so Ctrl-C must kill the process.
+ * Returns a signal that Ctrl-C aborts with an error that states `outcome`. Returns undefined if FILE is a named pipe or
+ * a device: a blocked read or write on it cannot be cancelled, so Ctrl-C must kill the process.
  */
 export function interruptionSignal(given: Arguments, terminal: Terminal, outcome: string): AbortSignal | undefined {
   const file = parseFile(given);

@@ -38,7 +38,8 @@ export interface CallPacing {
   /** Abort signal. The call is dropped if it has aborted before the call is dequeued. */
   readonly signal?: { readonly aborted: boolean } | undefined;
   /**
-   * Maximum number of consecutive batchable calls to deliver together. Only for a process that reads no rows itself.
+   * Maximum number of consecutive calls with this field to deliver together. Only for a process that reads no rows
+   * itself.
    */
   readonly batchMax?: number | undefined;
 }

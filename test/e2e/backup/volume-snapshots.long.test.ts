@@ -16,13 +16,17 @@ async function coterie(...words: string[]): Promise<string> {
   return stdout;
 }
 
-/** Takes one snapshot after another, each after a write. So c's is the newest, and has seen more of a and b. */
+/**
+ * Snapshots the machines in turn, each after a write. So c's snapshot is the newest, and records more progress of a and
+ * b than their own snapshots contain.
+ */
 async function takeSnapshots(cluster: Machine[]): Promise<void> {
   const newest = cluster[2];
   for (const machine of cluster) {
     await using store = clientOf(machine);
     await store.put(machine.name, 'x'.repeat(500_000)); // enough for a flush, so that joiners need a snapshot
-    // A close makes every peer a witness at once, whichever member leads, and saves what c has seen.
+    // A clean close reports c's progress to every peer at once, whichever member leads, and saves c's record of their
+    // progress.
     if (machine === newest) await machine.stop();
     await machine.pause();
     execFileSync('cp', ['-a', machine.directory, `${machine.directory}-snapshot`]);

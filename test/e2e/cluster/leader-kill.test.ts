@@ -14,7 +14,7 @@ import { Subprocess } from '../../support/subprocess.ts';
 
 const skip = process.platform === 'win32' && "the README's transcript is for a POSIX shell";
 
-/** Returns what the README has a reader type in each terminal, and the output that it shows. */
+/** Returns the README's commands for each terminal, and the output that it shows. */
 function readmeTerminals() {
   const blocks = blocksOf(read('README.md')).filter(({ language }) => language === 'console');
   return blocks.map(({ text }) => ({
@@ -38,7 +38,7 @@ function assertShown(output, shown, leader) {
   assert.match(output, patternOf(expected));
 }
 
-/** Interrupts a shell's process group, as a terminal does, and waits for its end. */
+/** Interrupts a shell's process group, as a terminal does, and waits for it to exit. */
 function pressCtrlC(shell) {
   process.kill(-shell.pid, 'SIGINT');
   return shell.ended;
@@ -59,7 +59,7 @@ async function shellIn(directory) {
   return { cwd: directory, env, detached: true };
 }
 
-test("the README's three members lose their leader, then a second member, and no write, and are sharded", {
+test("the README's cluster loses no write when its leader and then another member die, and can be sharded", {
   skip,
 }, async () => {
   const [first, second, sharding] = readmeTerminals();
@@ -68,7 +68,7 @@ test("the README's three members lose their leader, then a second member, and no
   const endpoints = shell.env.COTERIE_ENDPOINTS.split(',');
 
   await using up = new Subprocess('up').spawn('sh', ['-c', first.script], shell);
-  await up.line(/etcdctl/); // its last line
+  await up.line(/etcdctl/); // the last line that `up` prints
   const leader = leaderIn(up.stdout);
   assertShown(up.stdout, first.shown, leader);
   await using load = new Load(endpoints);

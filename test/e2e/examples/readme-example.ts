@@ -5,7 +5,7 @@ export interface ReadmeExample {
   readonly program: string;
   /** The output that the README shows. */
   readonly shown: string;
-  /** The name under which the reader saves the program. */
+  /** The program's file name in the README. */
   readonly file: string;
   /** The commands that run it. */
   readonly inCheckout: string;

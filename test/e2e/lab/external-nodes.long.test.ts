@@ -19,7 +19,7 @@ const python = { skip: skipWithout('python3') };
 
 const directory = temporaryDirectory();
 
-test('the Python example holds, and its planted bug is found', python, async () => {
+test('the Python example passes, and its injected bug is found', python, async () => {
   for (const command of sample(['check', 'sim'], (each) => each === 'check')) {
     assert.equal((await runRecorded([command, LOCK, '--exec', SERVER])).code, 0);
     const { code, stdout } = await runRecorded([command, LOCK, '--exec', `${SERVER} --forgetful`]);
@@ -71,7 +71,7 @@ test('a dependence on the order of a Python set is found', python, () => {
   assert.throws(() => program.call('1'), { code: 'nondeterministic', message: /sort a set/ });
 });
 
-test('a process that leaves the group and keeps stdout open does not block the caller', {
+test('a process that leaves the process group and keeps stdout open does not block the caller', {
   skip: skipWithout('setsid'),
 }, () => {
   const file = join(directory, 'escaped');

@@ -11,7 +11,7 @@ import { coterie } from '../../support/command.ts';
 import { freePorts, listen } from '../../support/ports.ts';
 import { TestCluster, TestNode } from '../../support/servers/cluster.ts';
 
-/** A refusal is one line on stderr, and a code that is not 0. */
+/** A refused start must print one line on stderr, and exit with a non-zero code. */
 async function refused(typed: readonly string[], code: number, message: RegExp): Promise<void> {
   const result = await coterie(typed);
   assert.equal(result.code, code, result.stderr);
@@ -31,7 +31,7 @@ describe('a member refuses to start', () => {
 
   after(() => rm(directory, { recursive: true }));
 
-  it('when a process has its data directory, and says which', async () => {
+  it('when another process holds its data directory, and names that process', async () => {
     const cluster = await TestCluster.start(1);
     try {
       const [node] = cluster.nodes;
@@ -46,7 +46,7 @@ describe('a member refuses to start', () => {
     }
   });
 
-  it('when the port for clients is in use', async () => {
+  it('when the client port is in use', async () => {
     await using server = createServer();
     const port = await listen(server, 0);
     const typed = ['serve', '--data', join(directory, 'port'), '--client', `127.0.0.1:${port}`];
@@ -54,7 +54,7 @@ describe('a member refuses to start', () => {
     assert.equal(existsSync(join(directory, 'port')), false, 'no directory is left of it');
   });
 
-  it('when the port for request-reply is in use', async () => {
+  it('when the request-reply port is in use', async () => {
     await using socket = createSocket('udp4');
     await new Promise<void>((resolve) => socket.bind({ address: '127.0.0.1', port: 0 }, resolve));
     const { port } = socket.address();
@@ -67,7 +67,7 @@ describe('a member refuses to start', () => {
     assert.equal(existsSync(join(directory, 'udp')), false, 'no directory is left of it');
   });
 
-  it('when the port for peers is in use', async () => {
+  it('when the peer port is in use', async () => {
     await using server = createServer();
     const port = await listen(server, 0);
     const cluster = `a=127.0.0.1:${port},b=${at(1)},c=${at(2)}`;
@@ -76,7 +76,7 @@ describe('a member refuses to start', () => {
     assert.equal(existsSync(join(directory, 'peer')), false, 'no directory is left of it');
   });
 
-  it('when its directory can not be written to', async () => {
+  it('when its directory is not writable', async () => {
     const file = join(directory, 'file');
     await writeFile(file, '');
     await refused(
@@ -96,7 +96,7 @@ describe('a member refuses to start', () => {
     await refused(typed, 1, /belongs to node "a" .* but node "z" .* use another directory/);
   });
 
-  it('to talk to members that were given another cluster, and says so', async () => {
+  it('to talk to members configured for another cluster, and logs why', async () => {
     const [peers, calls] = [await freePorts(2), await freePorts(2)];
     const [a = '', b = ''] = peers.map((port) => `127.0.0.1:${port}`);
     const clusters = [`a=${a},b=${b}`, `a=${a},b=${b},c=127.0.0.1:1`];
@@ -115,7 +115,7 @@ describe('a member refuses to start', () => {
     }
   });
 
-  it('when the command line can not be right', async () => {
+  it('when the command line is invalid', async () => {
     await refused(
       ['serve', '--dta', 'x'],
       2,
@@ -146,7 +146,7 @@ describe('a member refuses to start', () => {
     await refused(['up', '--request-reply-cache', '1MiB'], 2, /requires --request-reply PORT/);
   });
 
-  it('when a byte in the middle of its log is corrupted, and says where', async () => {
+  it('when a byte in the middle of its log is corrupted, and reports the location', async () => {
     const cluster = await TestCluster.start(1);
     try {
       const [node] = cluster.nodes;
@@ -211,7 +211,7 @@ describe('a cluster without a quorum', () => {
     assert.equal(status.stdout.match(/unreachable/g)?.length, 2, status.stdout);
   });
 
-  it('works again when the others are back', async () => {
+  it('recovers when the other members return', async () => {
     await cluster.startAll();
     const endpoints = cluster.endpoints.join(',');
     assert.equal((await coterie(['put', 'back', 'yes', '--endpoints', endpoints])).code, 0);

@@ -1,4 +1,7 @@
-/** The CLI reaches one member through a tunnel, as with `kubectl port-forward`, and no address that members advertise. */
+/**
+ * Tests the CLI when it reaches one member through a tunnel, as with `kubectl port-forward`, and cannot reach the
+ * members' advertised addresses.
+ */
 import assert from 'node:assert/strict';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
@@ -35,7 +38,10 @@ async function startBehindTunnel(t: TestContext, program = MAIN, count = 3) {
   return { cluster, tunnel: await tunnelTo(t, cluster.node('a').client) };
 }
 
-/** Repeats a command until it prints `expected`, because a slow machine can make a read time out. It must always fail. */
+/**
+ * Repeats a command until it prints `expected`, because a slow machine can make a read time out. Every attempt must
+ * exit with 1.
+ */
 function failsWith(expected: RegExp, tunnel: string, ...words: string[]): Promise<string> {
   let said = '';
   return until(
@@ -73,7 +79,7 @@ async function assertSeesNoQuorum(t: TestContext, tunnel: string, ...flags: stri
 }
 
 for (const release of ['this release', '0.10']) {
-  test(`a tunnel to a member of ${release} shows a quorum, until that member is cut off`, async (t) => {
+  test(`a tunnel to a member of ${release} shows a quorum until that member is partitioned`, async (t) => {
     const program = release === '0.10' ? (await unpackRelease('822f9756')).main : MAIN;
     const { cluster, tunnel } = await startBehindTunnel(t, program);
     await assertReportsQuorum(t, tunnel);
@@ -98,7 +104,7 @@ for (const release of ['this release', '0.10']) {
   });
 }
 
-test('a tunnel to a sharded store shows a quorum, also to a user who may read no key', async (t) => {
+test('status through a tunnel to a sharded store reports a quorum, even without read permission', async (t) => {
   const { cluster, tunnel } = await startBehindTunnel(t);
   await succeeds(tunnel, 'shards', 'grow', '--partitions', '2');
   await failsWith(/b is not lost|c is not lost/, tunnel, 'recover');
@@ -111,7 +117,7 @@ test('a tunnel to a sharded store shows a quorum, also to a user who may read no
   await assertSeesNoQuorum(t, tunnel, ...ANN);
 });
 
-test('a tunnel to a learner shows a quorum, and a learner counts towards none', async (t) => {
+test('status through a tunnel to a learner reports a quorum, but does not count the learner', async (t) => {
   const { cluster, tunnel } = await startBehindTunnel(t, MAIN, 4);
   await succeeds(tunnel, 'shards', 'grow', '--partitions', '2');
   await succeeds(tunnel, 'shards', 'set', '--core-voters', '3');
@@ -126,7 +132,7 @@ test('a tunnel to a learner shows a quorum, and a learner counts towards none', 
   await failsWith(/see no quorum: 1 of 3 members/, `${learner.client},${voter.client}`, 'member', 'remove', 'x');
 });
 
-test('an error does not say of a member that serves reads that it sees no quorum', async (t) => {
+test('a member that serves reads is not diagnosed as having lost its quorum', async (t) => {
   const { cluster, tunnel } = await startBehindTunnel(t, MAIN, 5);
   const [a, b] = cluster.nodes;
   await b.kill();
@@ -141,7 +147,7 @@ test('an error does not say of a member that serves reads that it sees no quorum
   });
 });
 
-test('a tunnel to etcd shows a quorum, also without permission to read a key', { skip: isEtcdMissing }, async (t) => {
+test('a tunnel to etcd shows a quorum, even without read permission', { skip: isEtcdMissing }, async (t) => {
   const directory = temporaryDirectory(t);
   const nowhere = createServer((socket) => socket.destroy());
   const advertised = `http://127.0.0.1:${await listen(nowhere, 0)}`;

@@ -97,7 +97,7 @@ for (const { name, command, skip } of RUNTIMES) {
       assert.equal(await other.end(), '');
     });
 
-    test('a store stops when a copy takes the place of its directory, and touches nothing there', async (t) => {
+    test('a store stops when a copy replaces its directory, and does not modify the copy', async (t) => {
       const directory = newPath();
       const { call } = project.start(t, command);
       await call('open', directory);

@@ -1,4 +1,4 @@
-/** What the tests of installation share: a copy of the checkout, its clones, and a user's projects and shell. */
+/** Shared setup of the installation tests: a copy of the checkout, its clones, and a user's projects and shell. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
@@ -17,7 +17,7 @@ const NOT_COPIED = /^(?:\.git|\.tmp|\.data|dist|\.?coterie-data|node_modules)$/;
 
 /** Installation has to build, even where development dependencies are omitted. */
 export const COMPILING: NodeJS.ProcessEnv = { NODE_ENV: 'production' };
-/** Takes the compiler's output from the build that the tests share. */
+/** Like `COMPILING`, but reuses the compiler's output from the tests' shared build. */
 export const REUSING_BUILD: NodeJS.ProcessEnv = { ...COMPILING, ...REUSE_BUILD };
 
 export interface Installation {
@@ -34,7 +34,7 @@ export class Workspace {
   readonly #installations = new Map<Toolchain, Installation>();
   #checkout: Promise<string> | null = null;
 
-  /** Returns the path of the copy, which the first call makes. */
+  /** Returns the path of the copy, which is created on the first call. */
   checkout(): Promise<string> {
     this.#checkout ??= this.#copyCheckout();
     return this.#checkout;
@@ -109,7 +109,7 @@ export async function pathsInTarball(tarball: string): Promise<string[]> {
   return (await shell(`tar -tzf '${tarball}'`, dirname(tarball))).match(/(?<=^package\/).+/gm) ?? [];
 }
 
-/** Returns those of the `packed` paths that the package in `project` lacks. */
+/** Returns the `packed` paths that are missing from the package installed in `project`. */
 export function missingFiles(project: string, packed: readonly string[]): string[] {
   return packed.filter((path) => !existsSync(join(project, 'node_modules/coterie', path)));
 }

@@ -39,7 +39,7 @@ test('a store whose last acknowledged record was damaged after a kill does not o
   await assert.rejects(open(directory), { code: 'walCorrupt', message: new RegExp(file) });
 });
 
-test('a database file that was emptied or deleted is named, with the remedy', async (t) => {
+test('a database file that was emptied or deleted is reported with its path and the remedy', async (t) => {
   const directory = temporaryDirectory(t);
   const store = await open(directory);
   await store.put('key', 'value');

@@ -20,7 +20,7 @@ async function filesOf({ directory }: TestNode): Promise<[string, Buffer][]> {
   return Promise.all(files.map(async (name) => [join(storage, name), await readFile(join(storage, name))]));
 }
 
-/** Finds where the value is, or else where its key is and the value is not: in the index. */
+/** Yields the file offsets of the value, or of the key's index entries, which are not followed by the value. */
 function* placesOf(what: 'value' | 'index', bytes: Buffer): Iterable<number> {
   const text = what === 'value' ? NEEDLE : KEY;
   for (let at = bytes.indexOf(text); at !== -1; at = bytes.indexOf(text, at + 1)) {
@@ -28,20 +28,20 @@ function* placesOf(what: 'value' | 'index', bytes: Buffer): Iterable<number> {
   }
 }
 
-/** Stops a member as soon as the key is on its disk, and changes a letter there. */
+/** Stops a member as soon as the key is flushed, and corrupts a letter in its data file. */
 async function stopAndDamage(node: TestNode, what: 'value' | 'index' = 'value'): Promise<void> {
   await until(
     async () => (await filesOf(node)).some(([, bytes]) => bytes.includes(NEEDLE)) || undefined,
     () => `${node.name} has not flushed`,
   );
-  await node.stop(); // the flush that wrote it ends first
+  await node.stop(); // waits for the flush that wrote the key
   for (const [file, bytes] of await filesOf(node)) {
     for (const at of placesOf(what, bytes)) bytes[at] = 0x41;
     await writeFile(file, bytes);
   }
 }
 
-test('a member of a cluster names a damaged row, and receives it from the others', async (t) => {
+test('a cluster member reports a damaged row, and repairs it from its peers', async (t) => {
   const cluster = await TestCluster.start();
   t.after(() => cluster.close());
   const damaged = await cluster.follower();
@@ -92,7 +92,7 @@ test('a follower heals a damaged row that many clients read at once', async (t) 
   assert.deepEqual(new Set(values), new Set([NEEDLE]));
 });
 
-test('a store of one names a damaged value to whoever needs it, and goes on with the rest', async (t) => {
+test('a single-member store fails reads of a damaged value, and keeps serving other keys', async (t) => {
   const cluster = await TestCluster.start(1);
   t.after(() => cluster.close());
   const [node] = cluster.nodes;
@@ -110,7 +110,7 @@ test('a store of one names a damaged value to whoever needs it, and goes on with
   assert.equal(await text(store), 'again');
 });
 
-test('a store of one makes a damaged index again, and says so', async (t) => {
+test('a single-member store rebuilds a damaged key index, and logs it', async (t) => {
   const cluster = await TestCluster.start(1);
   t.after(() => cluster.close());
   const [node] = cluster.nodes;

@@ -35,7 +35,7 @@ function freeMiB(disk: string): number {
   return (bavail * bsize) / MiB;
 }
 
-/** Returns a function that gives the least free space so far. */
+/** Returns a function that returns the minimum free space seen so far. */
 function watchDisks(t: TestContext, disks: readonly string[]): () => number {
   let least = Number.POSITIVE_INFINITY;
   const timer = setInterval(() => (least = Math.min(least, ...disks.map(freeMiB))), 5);
@@ -46,7 +46,7 @@ function watchDisks(t: TestContext, disks: readonly string[]): () => number {
   };
 }
 
-/** Another program takes all but `leftMiB`. */
+/** Fills the disk as another program would, leaving `leftMiB` free. */
 function addBallast(disk: string, leftMiB: number): void {
   writeFileSync(join(disk, 'ballast'), new Uint8Array(Math.floor((freeMiB(disk) - leftMiB) * MiB)));
 }
@@ -105,7 +105,10 @@ function putScattered(store: Store, count: number): Promise<unknown> {
   return store.commit({ success: numbers.map((number) => op.put(`key/${number}`, VALUE.subarray(0, 200))) });
 }
 
-/** Writes until the refusal lasts. A fast load is refused early, for the space that its next flush needs. */
+/**
+ * Writes until eight attempts in a row are refused. A fast load is briefly refused earlier, because its next flush
+ * needs space.
+ */
 async function fill(write: (count: number) => Promise<unknown>): Promise<void> {
   for (let count = 0, refusals = 0; refusals < 8;) {
     if (await isAccepted(write(count))) [count, refusals] = [count + 1, 0];
@@ -113,7 +116,7 @@ async function fill(write: (count: number) => Promise<unknown>): Promise<void> {
   }
 }
 
-/** Makes so many writes. Each may be refused for up to two minutes, on a slow machine. */
+/** Makes `writes` writes. Retries each for up to two minutes, to allow for a slow machine. */
 async function writeAgain(writes: number, write: (count: number) => Promise<unknown>): Promise<void> {
   for (let count = 0; count < writes; count += 1) {
     for (let refusals = 0; !(await isAccepted(write(count))); refusals += await sleep(100, 1))

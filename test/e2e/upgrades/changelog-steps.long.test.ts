@@ -1,4 +1,4 @@
-/** Takes the steps of the changelog's "Upgrading", in their order, on a running cluster of 0.10 that has the manual's TLS setup. */
+/** Follows the changelog's "Upgrading" steps in order, on a running 0.10 cluster with the manual's TLS setup. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -24,7 +24,7 @@ const ROOT = { user: 'root', password: 'correct horse' };
 
 const flagsOf = (options: object): string[] => Object.entries(options).map(([name, value]) => `--${name}=${value}`);
 
-/** Returns a function that fails unless its text is in "Upgrading", behind that of the previous call. */
+/** Returns a function that asserts that a text appears in "Upgrading", after the text of the previous call. */
 function readSteps(): (text: string) => void {
   let rest = /^## 0\.11.*?^### Upgrading$(.*?)^### /ms.exec(read('CHANGELOG.md'))?.[1] ?? '';
   return (text) => {
@@ -43,11 +43,11 @@ async function readAnonymously({ client }: TestNode): Promise<string | undefined
 
 interface Variant {
   readonly isSharded: boolean;
-  /** The words with which "Upgrading" offers this choice. */
+  /** The text in "Upgrading" that describes this choice. */
   readonly choice: string;
-  /** What the clients present from the first step on. */
+  /** The clients' credentials from the first step on. */
   readonly credentials: ConnectOptions;
-  /** What an anonymous read gives on an upgraded member. */
+  /** Result of an anonymous read on an upgraded member. */
   readonly anonymousOutcome: string;
   prepare?(t: TestContext, runRelease: (line: string, input?: string) => Promise<void>): Promise<void>;
 }
@@ -159,7 +159,7 @@ test('a cluster that enables authentication is upgraded, and its clients need on
     },
   }));
 
-test('a cluster with COTERIE_ALLOW_ANONYMOUS is upgraded, admits everyone as before, and can go back', (t) =>
+test('a cluster with COTERIE_ALLOW_ANONYMOUS is upgraded, admits everyone as before, and can be rolled back', (t) =>
   upgrade(t, {
     isSharded: false,
     choice: 'set `COTERIE_ALLOW_ANONYMOUS=true`, which 0.10 ignores',

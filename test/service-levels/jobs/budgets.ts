@@ -1,4 +1,4 @@
-/** What the service's users may notice of each event. Change a figure only with its page in docs/. */
+/** Budgets for each event's impact on the service's users. Change a figure only together with its page in docs/. */
 import { CONTROL_MS_MAX, FAILOVER, RECOVERY } from '../budgets.ts';
 import { CLOCK_AHEAD_FOR_MS, type EventName, GRACE_MS, OUTAGE_MS, REPORT_MS } from './events.ts';
 import { TTL_MS } from './service.ts';
@@ -18,7 +18,7 @@ export interface Budget {
   readonly checkoutMs: number;
   /** The same for jobs and the cron, each time that the event happens. Interrupted work may also start over. */
   readonly jobMs: number;
-  /** The safeguards whose cause is part of the event. */
+  /** The safeguards that the event may legitimately trigger. */
   readonly mayFire: readonly string[];
 }
 
@@ -46,7 +46,10 @@ export const BUDGETS: Record<EventName, Budget> = {
   'losing transaction':        { mayTimeOut: false, checkoutMs: REPORT_MS, jobMs: 0,                  mayFire: [] },
 };
 
-/** internals/queue.md: after two deaths a job runs alone. Its worker waits, and then claims nothing, for 30 s each at most. */
+/**
+ * internals/queue.md: after two worker crashes a job runs alone. Its worker waits, and then claims nothing, for 30 s
+ * each at most.
+ */
 export const KILLED_TWICE: Budget = {
   ...BUDGETS['killed instance'],
   jobMs: 30_000,

@@ -55,7 +55,7 @@ for (let seed = 1; seed <= seedCount(1, 10); seed += 1) {
         assertWithin(await timeUntilPut(regions, MEGABYTE), 500);
       }));
 
-    test("a follower's earlier stall does not keep a leader that cannot receive", () =>
+    test("a leader that cannot receive is replaced even after a follower's stall", () =>
       Regions.run(fast, async (regions) => {
         const { simulation } = regions.deployment;
         simulation.pause('b', 400);
@@ -84,13 +84,13 @@ for (let seed = 1; seed <= seedCount(1, 10); seed += 1) {
         assert.equal(regions.deployment.meter.elections, elections);
       }));
 
-    test('a first large put leaves a leader that only its client cannot reach', () =>
+    test('a first large put fails over if only its client cannot reach the leader', () =>
       Regions.run(fast, async (regions) => {
         regions.deployment.simulation.partition([[regions.instanceIn('b'), 'a']]);
         assertWithin(await timeUntilPut(regions, MEGABYTE), 600);
       }));
 
-    test("a client's lease neither ends early nor stays after a kill", () =>
+    test('a lease expires after a leader kill, but not early', () =>
       Regions.run(fast, async ({ deployment, stores }) => {
         await stores.b.put('a/leased', 'x', { ttlMs: 3_000 });
         await deployment.kill(deployment.leader);
@@ -102,7 +102,7 @@ for (let seed = 1; seed <= seedCount(1, 10); seed += 1) {
   });
 
   for (const holders of ['b', 'c', 'bc']) {
-    test(`one election ends on a slow link if ${holders} voted for 5 MB, seed ${seed}`, () =>
+    test(`a single election suffices on a slow link if ${holders} voted for 5 MB, seed ${seed}`, () =>
       Regions.run(fast, async (regions) => {
         const { deployment } = regions;
         const { simulation, meter } = deployment;

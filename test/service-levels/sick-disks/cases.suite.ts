@@ -71,8 +71,8 @@ export function runLastingFault(options: ClusterOptions, fault: DiskFault, mibPe
 }
 
 /**
- * All operations must recover within ten seconds of the first that is held up. A disk that only crawls catches up, so its
- * member returns, and may cause one more outage before it stays away.
+ * All operations must recover within ten seconds of the first that is held up. A disk that is merely slow catches up,
+ * so its member returns, and may cause one more outage before it stays away.
  */
 function findOutages(samples: readonly Sample[], isHung: boolean): string[] {
   const outages: { fromMs: number; untilMs: number }[] = [];
@@ -128,7 +128,7 @@ export function testPassingStall(role: Role, fault: FaultName, rounds: number): 
     }));
 }
 
-/** Returns the clients of which a get or a watch has failed that began before `untilMs`. */
+/** Returns the operation and client of each failed get or watch that began before `untilMs`. */
 export function failedReads({ samples }: Load, untilMs: number): string[] {
   const reads = samples.filter(({ operation, startMs }) => ['get', 'watch'].includes(operation) && startMs < untilMs);
   const failed = reads.filter(({ doneMs }) => doneMs === Number.POSITIVE_INFINITY);

@@ -2,10 +2,10 @@
 import { Replica } from '../../../src/replication/replica.ts';
 import type { Departure, Plan, Refusal, Supervisor } from './supervisor.ts';
 
-/** A little less than three seconds, which count from the last response before the stall. */
+/** A little less than the three-second limit, which counts from the last response before the stall. */
 const PREDECESSOR_SILENCE_MS = 2_400;
 
-/** Each is asked about the absent voters of a group that has no majority. */
+/** Accepted causes of a lost quorum. Each predicate is applied to the absent voters of a group without a majority. */
 const LOST_QUORUM: Record<string, (absent: Departure, plan: Plan) => boolean> = {
   'A close gave up': ({ cause }) => cause === 'warned',
   'Several hosts were killed together': ({ cause, isTogether }) => cause === 'killed' && isTogether,

@@ -15,7 +15,7 @@ const SEEDS = REPLAYED ? [Number(REPLAYED)] : Array.from({ length: seedCount(8, 
 /** An exception that covered more of the seeds would hide faults. */
 const EXCUSED_SHARE_MAX = 0.04;
 
-test('deploys, rollbacks, kills, stalls and wiped disks cost no write, quorum or member', {
+test('deploys, rollbacks, kills, stalls and wiped disks lose no write, quorum or member', {
   timeout: 3_600_000,
 }, async (t) => {
   const excused = new Map(EXCEPTIONS.map((name) => [name, new Set<number>()]));
@@ -38,7 +38,7 @@ test('deploys, rollbacks, kills, stalls and wiped disks cost no write, quorum or
   }
 });
 
-test('a seed repeats exactly', async () => {
+test('a seed replays deterministically', async () => {
   assert.deepEqual(await runSeed(4), await runSeed(4));
 });
 

@@ -24,8 +24,8 @@ const errorResponse = (status: number, code: string): BucketResponse => ({
 });
 
 /**
- * Returns this process's environment without the variables that could point the AWS SDK at a real account or a metadata
- * service.
+ * Returns this process's environment with changes that keep the AWS SDK away from any real account and from the
+ * metadata service.
  */
 export function withoutAws(home: string): NodeJS.ProcessEnv {
   const others = Object.entries(process.env).filter(([name]) => !/^AWS_|_PROXY$/i.test(name));

@@ -12,17 +12,17 @@ import { until } from '../until.ts';
 import { Link } from './link.ts';
 import { starting } from './pace.ts';
 
-/** Runs a member as a real process, started again as often as a test likes, on the same data. */
+/** A member that runs as a real process, and can be restarted on the same data directory. */
 export class TestNode extends Subprocess {
-  /** A test file sets this if its members are to serve request-reply, which takes long to load. */
+  /** Whether members serve request-reply. Off by default, because its code is slow to load. */
   static servesCalls = false;
   readonly client: string;
-  /** It serves request-reply here, if at all. */
+  /** The request-reply endpoint. Used only if `servesCalls` is set. */
   readonly calls: Endpoint;
   readonly directory: string;
-  /** It starts as this program, which may be of another version. */
+  /** Entry file for the next start. It may belong to another release. */
   program: string = MAIN;
-  /** The command line of its next start. */
+  /** Command-line arguments for the next start. */
   flags: readonly string[];
 
   constructor({ name, client, calls }: Listeners, directory: string, flags: readonly string[]) {
@@ -34,24 +34,24 @@ export class TestNode extends Subprocess {
     this.flags = ['serve', '--name', name, '--data', directory, ...listeners, ...flags];
   }
 
-  /** Resolves when the member serves clients. Rejects with its stderr if it ends before. */
+  /** Resolves when the member serves clients. Rejects with its stderr if it exits first. */
   start(): Promise<void> {
     return starting(this.fork(this.program, this.flags).ready());
   }
 
-  /** Reads the format of its data directory. */
+  /** Reads the format version of the member's data directory. */
   async format(): Promise<number> {
     return JSON.parse(await readFile(join(this.directory, 'identity.json'), 'utf8')).format;
   }
 
-  /** Returns what the member says of itself; null if it does not answer. */
+  /** Returns the member's status, or null if the request fails. */
   async status(): Promise<StoreStatus | null> {
     await using store = connect(this.client, { timeoutMs: 1_000 });
     return await store.status().catch(() => null);
   }
 }
 
-/** Runs a cluster of real processes on free ports, in a directory that goes with it. */
+/** Runs a cluster of real processes on free ports, in a temporary directory that `close` deletes. */
 export class TestCluster {
   readonly nodes: readonly TestNode[];
   readonly #directory: string;
@@ -65,7 +65,7 @@ export class TestCluster {
 
   /**
    * Starts a cluster, and waits until it has a leader and its members know each other.
-   * @param data  holds a data directory for each member, which is copied; then it only waits until the members serve
+   * @param data  a folder with a data directory to copy for each member. If set, waits only until the members serve
    */
   static async start(
     count = 3,
@@ -109,12 +109,12 @@ export class TestCluster {
     return new TestCluster(nodes, directory, links);
   }
 
-  /** Lets nothing through between a member and the others; clients still reach it. */
+  /** Partitions a member from its peers. Clients still reach it. */
   isolate(node: TestNode): void {
     for (const link of this.#links.of(node.name)) link.cut();
   }
 
-  /** Lets nothing through between two members. `rejoin` of either ends that. */
+  /** Partitions two members from each other, until `rejoin` is called for either. */
   cutLink(one: TestNode, other: TestNode): void {
     const others = this.#links.of(other.name);
     for (const link of this.#links.of(one.name)) if (others.includes(link)) link.cut();
@@ -134,7 +134,7 @@ export class TestCluster {
     return node;
   }
 
-  /** Starts whoever does not run, and waits for a leader. */
+  /** Starts all stopped members, and waits for a leader. */
   async startAll(): Promise<void> {
     await Promise.all(this.nodes.filter((node) => !node.isRunning).map((node) => node.start()));
     await this.leader();
@@ -144,7 +144,7 @@ export class TestCluster {
     return Promise.all(this.nodes.map((node) => node.kill()));
   }
 
-  /** Finds the member that leads and that a majority follows, except if it is one of those. */
+  /** Waits for a leader that a majority follows. Members in `except` are neither queried nor returned. */
   leader(except: readonly TestNode[] = []): Promise<TestNode> {
     const asked = this.nodes.filter((node) => !except.includes(node));
     return until(
@@ -170,7 +170,10 @@ export class TestCluster {
   }
 }
 
-/** Waits until each member knows a leader and where all serve clients. A majority may be there long before the last. */
+/**
+ * Waits until each member knows a leader and all client addresses. The last member may be ready long after a majority
+ * is.
+ */
 async function acquainted(nodes: readonly TestNode[]): Promise<void> {
   for (const node of nodes) {
     await until(
@@ -201,14 +204,14 @@ interface DirectedLink {
 
 /**
  * The peer address that members advertise, and that the others dial when a link fails. It drops every connection,
- * because a member's real port would be a way around a link that is cut.
+ * because a member's real port would bypass a cut link.
  */
 interface Advertised {
   readonly server: Server;
   readonly port: number;
 }
 
-/** Links each member to each other one: every member believes that the others are where its links begin. */
+/** One proxy `Link` for each ordered pair of members. A member is given its links' addresses as those of its peers. */
 class Links {
   readonly #links: readonly DirectedLink[];
   readonly #advertised: Advertised;

@@ -3,13 +3,13 @@ import { type AddressInfo, connect, createServer, type Server, type Socket } fro
 import type { Endpoint } from '../../../src/runtimes/host/net/endpoint.ts';
 import { close } from '../ports.ts';
 
-/** Relays to a member's port: it can be cut, and healed. What is on its way then waits. */
+/** A TCP proxy to a member's port. While the link is cut, data in flight is held until it is healed. */
 export class Link implements AsyncDisposable {
   readonly port: number;
   readonly address: string;
   /** Number of connections accepted so far. */
   accepted = 0;
-  /** The rate of each direction of a connection. */
+  /** Bandwidth limit for each direction of each connection. */
   bytesPerSecond: number = Number.POSITIVE_INFINITY;
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
@@ -38,22 +38,22 @@ export class Link implements AsyncDisposable {
     return link;
   }
 
-  /** Number of connections that their callers have not closed. */
+  /** Number of connections that the dialing side has not closed. */
   get openConnections(): number {
     return [...this.#sockets].filter(({ localPort }) => localPort === this.port).length;
   }
 
-  /** Like a NAT that has lost its table: the present connections carry nothing more, and neither end is told. */
+  /** Silently drops all further data on the open connections, like a NAT that has lost its table. */
   forget(): void {
     for (const socket of this.#sockets) this.#forgotten.add(socket);
   }
 
-  /** Closes the present connections. */
+  /** Closes the open connections. */
   reset(): void {
     for (const socket of this.#sockets) socket.destroy();
   }
 
-  /** From now on nothing gets through, in either direction, and neither end is told. */
+  /** Blocks traffic in both directions until `heal`, without notifying either end. */
   cut(): void {
     this.#held ??= [];
   }
@@ -87,7 +87,7 @@ export class Link implements AsyncDisposable {
       from.pause();
       setTimeout(() => from.resume(), (1_000 * chunk.length) / this.bytesPerSecond);
     });
-    from.on('error', () => {}); // 'close' follows
+    from.on('error', () => {}); // a 'close' event follows every error
     from.on('close', () => {
       this.#sockets.delete(from);
       this.#deliver(from, () => to.destroy());

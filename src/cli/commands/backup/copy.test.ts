@@ -139,7 +139,7 @@ test("a copy to etcd needs no large transaction, and names a key that exceeds et
   assert.equal((await copy()).stdout, 'copied 49 keys\n');
 });
 
-test('TLS flags apply to the side without http://, and are rejected if both are plaintext', async () => {
+test('TLS flags apply to the side without http://, and are rejected if neither side can use TLS', async () => {
   const authority = await CertificateAuthority.open(newPath());
   const tls = { ca: authority.ca, ...(await authority.issue('a', ['127.0.0.1'], 1)) };
   await using plain = await serveMember();

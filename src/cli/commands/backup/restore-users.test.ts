@@ -178,7 +178,7 @@ test('an uploader restart writes no auth record unless users changed, and a burs
   assert.equal(pathsOf('users').length, count);
 });
 
-test('without auth records, restore refuses outdated users, whether a skipped full backup or a later check reveals them', async (t) => {
+test('without auth records, restore refuses an auth change found in a skipped full backup or later', async (t) => {
   const store = await setUp(t);
   const { member, destination, clock, follow, pathsOf, flipBit } = store;
   const deleteAll = (paths) => paths.map((path) => destination.objects.delete(path));

@@ -88,7 +88,10 @@ function table(members: readonly MemberReport[]): string {
   ]);
 }
 
-/** Describes the leader's history retention, which applies when the store has no cluster-wide retention setting. */
+/**
+ * Describes the history retention that the leader reports, because a store without a cluster-wide retention setting
+ * follows the leader's option.
+ */
 function describeHistory(members: readonly MemberReport[]): string {
   const leader = members.find(({ name, status }) => status?.leader === name)?.status;
   if (leader?.keepHistory === undefined) return '';

@@ -106,8 +106,8 @@ Example:
 
 /**
  * Returns whether piped input must be buffered before the data directory is opened. The import must not hold the
- * directory's lock while it waits for the pipe. Nor can it open the directory through an export that writes to the
- * pipe, because the export exits first.
+ * directory's lock while it waits for the pipe. Nor can it connect to an export that owns the directory and writes to
+ * the pipe, because the export exits first.
  */
 async function needsSpooling(given: Arguments, { totalBytes }: Input): Promise<boolean> {
   const directory = given.text('data');

@@ -154,7 +154,7 @@ test('a check passes after a change of mode, and while identity.json is saved ag
   }
 });
 
-test('a deleted file is detected as data loss, also by another thread', POSIX, async (t) => {
+test('a deleted file marks the directory as lost, also for another thread', POSIX, async (t) => {
   const { path, guard } = await guarded(t);
   const segment = join(path, 'wal', 'segment');
   const descriptor = fs.openSync(segment, 'r');

@@ -93,8 +93,8 @@ export function livenessOf(
   // Rely on the pid alone if the socket probe proves nothing. That includes a shared file system that is mounted twice:
   // a socket created through one mount cannot be reached through the other.
   if (socket === null || socket === 'unknown' || !isSameDirectory) return byPid;
-  // A missing socket proves nothing: Node deletes the file when its thread ends, but anyone can delete it while the
-  // owner runs. A Windows named pipe cannot be deleted.
+  // A missing socket alone does not prove that the owner is dead: Node deletes the file when its thread ends, but
+  // anyone can delete it while the owner runs. A Windows named pipe cannot be deleted.
   if (byPid === 'unknown' && socket === 'missing' && process.platform !== 'win32') return byStorage();
   if (byPid !== 'alive') return 'dead';
   // The process is alive but its socket does not answer. The socket file may have been deleted or replaced.

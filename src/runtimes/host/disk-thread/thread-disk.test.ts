@@ -98,7 +98,7 @@ test('a write fails if only its file was deleted, and not the directory', { skip
   await assert.rejects(file.write(Buffer.from('lost'), 0), { code: 'directoryLost' });
 });
 
-test('a folder replaced before the disk thread opens it is reported as data loss', {
+test('a folder replaced before the disk thread opens it counts as a lost directory', {
   skip: skipWithoutPosix(),
 }, async (t) => {
   const { path, disk, guard } = openDisk(t);
@@ -112,7 +112,7 @@ test('a folder replaced before the disk thread opens it is reported as data loss
   await assert.rejects(disk.replace(join(path, 'small'), 'ours'), { code: 'directoryLost' });
 });
 
-test('a file replaced before both threads have opened it is reported as data loss', {
+test('a file replaced before both threads have opened it counts as a lost directory', {
   skip: skipWithoutPosix(),
 }, async (t) => {
   const { path, disk } = openDisk(t);

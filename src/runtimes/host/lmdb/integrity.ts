@@ -72,7 +72,10 @@ export class Integrity {
     if (this.#doubt !== null) throw this.#doubt;
   }
 
-  /** Writes the clean-close stamp for the next start, after LMDB has closed `file`. */
+  /**
+   * Writes the clean-close stamp for the next start, after LMDB has closed `file`. A file that may be damaged gets no
+   * stamp.
+   */
   stampClosed(file: string): void {
     if (!this.#guard.isOwn()) return;
     if (this.#doubt !== null || writeStamp(this.#directory, CLEAN_CLOSE, file)) this.#removeFlushStamp();

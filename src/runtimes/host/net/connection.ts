@@ -86,7 +86,10 @@ const PING_AFTER_MS = 2_000;
 const LARGE_BYTES_MIN = 65_536;
 /** Buffers of up to this average size are concatenated, which costs less than writing each to the socket. */
 const JOINED_PART_BYTES_MAX = 2_048;
-/** Maximum frames handled per event-loop turn before reading pauses. Node would otherwise read up to 2 MiB at once. */
+/**
+ * After this many frames, the next chunk is read in the next event-loop turn. Node would otherwise read up to 2 MiB at
+ * once.
+ */
 const FRAMES_PER_TURN = 2_048;
 /**
  * The first four bytes of HTTP/2 (RFC 9113, 3.4), HTTP/1 and the native protocol. Read as a frame length, each exceeds

@@ -130,8 +130,8 @@ export class FlightRecorder {
     this.#isRotationRequested = false;
     this.#isRecording = this.#tryWrite(() => this.#ring.begin(head));
     if (!this.#isRecording) return;
-    // Choose the rotation size so that a file holds at least as many bytes of steps as of snapshot, but ends well
-    // before the size limit.
+    // Choose the rotation size so that a file holds at least as many bytes of steps as of snapshot, unless it would
+    // then end too close to the size limit.
     const { bytesMax, directory } = this.#options;
     const { bytes } = this.#ring;
     this.#rotateAtBytes = Math.max(bytesMax / FILES, Math.min(2 * bytes, (bytes + bytesMax) / 2));

@@ -1,7 +1,7 @@
 import { BATCH_HEAD_BYTES, nextBatchMagic } from './format.ts';
 
 /**
- * Erases the completion mark after a segment's last batch, as a power failure may. Returns the offset at which that
+ * Erases the end mark after a segment's last batch, as a power failure may. Returns the offset at which that
  * batch ends.
  */
 export function eraseMark(segment: Buffer): number {

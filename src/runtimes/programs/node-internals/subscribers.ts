@@ -34,7 +34,10 @@ function isVisibleTo(program: Program): boolean {
   return program.isAlive && (running === program || running?.parent === program);
 }
 
-/** Wraps a callback so that it runs only for its own program. Any other value is passed through, for Node to reject. */
+/**
+ * Wraps a callback so that it runs only for code that its program may observe. Any other value is passed through, for
+ * Node to reject.
+ */
 function guardCallback(program: Program, callback: unknown): unknown {
   return typeof callback === 'function' ? (...args: unknown[]) => isVisibleTo(program) && callback(...args) : callback;
 }
