@@ -57,7 +57,7 @@ test('force-new-cluster bumps the revision above the lost ones, and reports the 
   await assertJumped(directory, lostRevision);
 });
 
-test('a second run repairs a directory after a crash stored the new cluster id in only one of two places', async (t) => {
+test('rerunning force-new-cluster repairs a directory in which only the log or only identity.json has the new cluster id', async (t) => {
   const { root, directory, revision, lostRevision } = await withLaggingSurvivor(t);
   const [oldLog, oldIdentity] = [join(root, 'old-log'), join(root, 'old-identity.json')];
   await cp(directory, oldLog, { recursive: true });
@@ -90,7 +90,7 @@ test('if a run is killed after the revision bump, later runs still report the re
   await assertJumped(killed, lostRevision);
 });
 
-test('the revision bump of `copy` is not mistaken for an interrupted force-new-cluster', async (t) => {
+test('a member killed after a revision bump by `copy` is not mistaken for an interrupted force-new-cluster', async (t) => {
   const { root, start } = await newCluster(t, 'a');
   const member = await start('a');
   assert(await member.catchUp(PATIENT.timeoutMs));
@@ -103,7 +103,9 @@ test('the revision bump of `copy` is not mistaken for an interrupted force-new-c
 
 const skip = skipUnless(process.getuid?.() === 0, 'needs root');
 
-test("the file that root adds to another user's directory is private to that user", { skip }, async (t) => {
+test("force-new-cluster run as root gives its new file to the directory's owner, with mode 0600", {
+  skip,
+}, async (t) => {
   const { directory } = await withLaggingSurvivor(t);
   execFileSync('chown', ['-R', '54321', directory]);
   await forceNewCluster(directory, {});

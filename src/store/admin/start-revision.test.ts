@@ -8,7 +8,7 @@ const HOUR_MS = 3_600_000;
 const at = (timeMs) => new Date(timeMs).toISOString();
 const WRONG_TIMES = [null, 'garbage', at(0), at(Date.UTC(2025, 5)), at(Date.UTC(2040, 0))];
 
-test("a backup that is behind the revision clock is restored at the clock's revision, whatever its timestamp", () => {
+test("a restore starts at the revision derived from the current time if the backup's is lower, whatever the backup's date", () => {
   for (const takenAt of [at(NOW_MS - 1), ...WRONG_TIMES]) {
     for (const revision of [1, CLOCK - 100]) assert.equal(unseenRevision({ revision, takenAt }, NOW_MS), CLOCK);
     for (const revision of [1e14, (NOW_MS - 1) * 1_000])

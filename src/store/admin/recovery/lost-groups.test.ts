@@ -91,7 +91,7 @@ test('the operator can choose a longer TTL for lost leases', async () => {
   assert.equal(store.call({ type: 'leaseTimeToLive', id: 5n, keys: false }).grantedTtlSeconds, 2_592_000);
 });
 
-test('a plan needs a TTL if the lease group has lost its majority, also after an interruption', async () => {
+test('a recovery plan says that leases may be lost if the lease group has no majority, also after an interruption', async () => {
   for (const leases of ['de', 'ade', 'abd']) {
     const store = cluster([leases, 'ade', 'abc']);
     lose(store, 'de');
@@ -227,7 +227,7 @@ for (const change of [cancelableSplit, merge]) {
     store.assertWhole();
   });
 
-  test(`a ${change.name} stays canceled if a survivor has an unchosen vote to finish it`, async (t) => {
+  test(`a canceled ${change.name} stays canceled after recovery, although a survivor accepted an uncommitted proposal to finish it`, async (t) => {
     const store = cluster(['bc', 'bc', 'bc']);
     for (const key of 'bnx') store.put(key);
     while (!store.coreAt('a').isLeader) {
