@@ -26,11 +26,11 @@ test('the longest TTL can be encoded in a lease id, and CLOCK_ID encodes no TTL'
   assert.equal(requestedTtlMs(CLOCK_ID), null);
 });
 
-test('an out-of-range time gives a lease id that is not a deadline', () => {
+test('a deadline too far in the future gives a lease id that does not decode as a deadline', () => {
   assert.equal(deadlineOf(deadlineIdAfter(Number.MAX_SAFE_INTEGER)), null);
 });
 
-test('a lease that replaces a deadline has a positive TTL in whole seconds, never shorter and at most 1/16 longer', async () => {
+test('a lease that replaces a deadline has a valid id, and a TTL from the remaining time to about 1/16 more', async () => {
   await fc.assert(
     fc.property(durationMs, durationMs, fc.nat(), (timeMs, ttlMs, revision) => {
       const deadline = deadlineIdAfter(timeMs + ttlMs, revision);
@@ -42,6 +42,6 @@ test('a lease that replaces a deadline has a positive TTL in whole seconds, neve
   );
 });
 
-test('an ordinary lease is not converted like a deadline', () => {
+test('leaseForDeadline returns null for a lease id that encodes no deadline', () => {
   for (const id of [0n, 1n, -1n, -(2n ** 63n), 2n ** 63n - 1n]) assert.equal(leaseForDeadline(id, 0), null);
 });

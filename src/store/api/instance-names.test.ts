@@ -14,7 +14,7 @@ test('a member is dialed only at the instance that has its name', () => {
   assert.deepEqual(places(['web.1', 'web.2.2'], ['web.1', 'web.2']), ['web.1', 'web.2']);
 });
 
-test('the original member of a single-process store may be dialed at the instance that matches no member name', () => {
+test('a member whose name matches no instance is dialed at the instance whose name matches no member', () => {
   assert.deepEqual(places(['a', 'y', 'z'], ['x', 'y', 'z']), ['x', 'y', 'z']);
   assert.deepEqual(places(['a', 'a.2', 'c'], ['a', 'b', 'c']), ['a b', 'a b', 'c']);
 });

@@ -35,7 +35,7 @@ describe('the adaptive page size', () => {
     assert.equal(size.shrink(), false);
   });
 
-  it('resets to the initial size after a failed read, but only once', () => {
+  it('resets to the initial size after a failed read, and then reports that it cannot shrink further', () => {
     const size = new PageSize();
     assert.equal(size.shrink(), false);
     size.adapt(kvs(16, 1));
