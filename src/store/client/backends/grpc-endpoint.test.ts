@@ -143,7 +143,7 @@ test('a connection carries at most 1,000 watches, and 100 without the native pro
   }
 });
 
-test('the watches of a lost connection are failed over several event loop turns, not all at once', async (t) => {
+test('the watches of a lost connection end in batches over several event loop iterations, not all at once', async (t) => {
   const { address, sessions } = await serve(t);
   const endpoint = await connectEndpoint(t, address, { isLeaderlessAt: () => false });
   const watches = Array.from({ length: 900 }, () => endpoint.watch(WATCH, new AbortController().signal, ''));

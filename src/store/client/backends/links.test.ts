@@ -140,7 +140,7 @@ test('the redials of a long outage back off with jitter, and stop when it ends',
   }
 });
 
-test('a client does not redial an address that cannot lead to another member', async () => {
+test("without a leader, a client does not redial if it uses a member's own address or already reaches every member", async () => {
   for (const [addresses, next] of [
     [['a:1'], {}],
     [['a-tunnel:1', 'b-tunnel:1', 'c-tunnel:1'], {}],
@@ -178,7 +178,7 @@ test('closing the connections stops the search for a leader', async () => {
   assert.deepEqual(world.open(), []);
 });
 
-test('a connection reports a failure and the following reconnect, but not a new login', async () => {
+test('a lost connection and its reconnect are reported, but a redial to renew the auth token is not', async () => {
   const { links, world } = openLinks(['a:1'], { leader: 'a' }, { token: async () => 'token', invalidate: () => true });
   await world.run(500);
   links.renew('invalidToken', links.renewals);

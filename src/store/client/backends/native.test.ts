@@ -82,7 +82,7 @@ test('a client given only the leader keeps writing and watching after the leader
   for await (const { kv } of store.watch('k', { revision: 3_002 })) return assert.equal(kv?.version, 3_001);
 });
 
-test('a watch fails over to the next address when its current address is marked as avoided', async () => {
+test('avoid(address) fails the watch at that address as unavailable, and the next watch uses the next address', async () => {
   await using served = await serveMember();
   const grpc = connectBackend([served.address, `localhost:${served.port}`], { timeoutMs: 60_000 });
   for (const address of [served.address, `localhost:${served.port}`]) {
@@ -131,7 +131,7 @@ test('an advertised address is not used if it leads to another cluster', async (
   assert.equal(other.member.status().revision, 1);
 });
 
-test("a client that tries to use the session of a member's own gateway is rejected", async () => {
+test("a client that writes under the session id of the member's own gateway is disconnected, and writes nothing", async () => {
   await using served = await serveMember();
   const request = put(Buffer.from('k'), Buffer.from('v'));
   await served.member.call(request);

@@ -26,13 +26,13 @@ async function askAfterOldGreeting(timeoutMs = 60_000) {
   return { outdated, greet, listeners };
 }
 
-test("one member's outdated format does not block a join if another member then reports a recent one", async () => {
+test('a cluster is not reported as too old if one member reports an old format version and another a recent one', async () => {
   const { outdated, greet } = await askAfterOldGreeting();
   greet('b', 11);
   assert.equal(await outdated, null);
 });
 
-test('a join is rejected once all other members are known to be outdated or unreachable', async () => {
+test('a cluster is reported as too old once every member has reported an old format version or is unreachable', async () => {
   for (const end of [({ greet }) => greet('b', 9), ({ listeners }) => listeners.get('b:1').onClosed(false)]) {
     const asked = await askAfterOldGreeting();
     end(asked);
@@ -40,7 +40,7 @@ test('a join is rejected once all other members are known to be outdated or unre
   }
 });
 
-test('a join waits for a silent member no longer than the timeout', async (t) => {
+test('a cluster is reported as too old at the timeout if one member is outdated and the other never responds', async (t) => {
   t.after(keepProcess());
   const { outdated } = await askAfterOldGreeting(50);
   assert.match(await outdated, /has not finished its upgrade/);

@@ -53,7 +53,7 @@ function createClient(shared = {}) {
 
 const MOVED = [{ type: 'end', error: null }];
 
-test("a worker's stream connects to the leader, and follows the leader of the highest round", () => {
+test("a worker's stream connects to the leader, moves to a newer leader, and ignores reports of the old one", () => {
   const { open, view, sent } = createClient();
   const first = open();
   assert.equal(first.to, 'b');

@@ -41,7 +41,7 @@ describe('the remote store, when members fail', () => {
     store = connect(servers.map(({ address }) => address));
   });
 
-  it('retries a self-isolated member a bounded number of times, unless another member has failed too', async () => {
+  it('tries a member that has cut itself off from its peers eight times, but only once if another member fails too', async () => {
     let refusals = 0;
     Object.defineProperty(members[0], 'cutOffMs', { get: () => (refusals++ < 100 ? 60_000 : 0) });
     await using pinned = connect(servers[0].address, { timeoutMs: PATIENCE_MS });

@@ -20,7 +20,7 @@ function createStamps() {
   return { stamps, time, reads };
 }
 
-test('a request stamp ages from the time of sending, by monotonic or wall clock, and stale reads supply no stamp', () => {
+test('the revision attached to writes for deduplication is never from a stale read, and expires by monotonic or wall clock', () => {
   for (const name of ['monotonicMs', 'wallMs']) {
     const { stamps, time } = createStamps();
     stamps.onResponse(range(KEY, { stale: true }), { type: 'range', revision: 3 }, stamps.now());
@@ -34,7 +34,7 @@ test('a request stamp ages from the time of sending, by monotonic or wall clock,
   }
 });
 
-test('writes share one read that refreshes the stamp, and keep their order', async () => {
+test('concurrent writes share one read that fetches their deduplication revision, and keep their order', async () => {
   const { stamps, reads } = createStamps();
   const sent = [];
   let count = 0;
@@ -54,7 +54,7 @@ test('writes share one read that refreshes the stamp, and keep their order', asy
   assert.deepEqual([sent, reads.length], [[...Array(20).keys()], 1]);
 });
 
-test('a write waits for a stamp until its own deadline or abort, and fails if the refresh is rejected', async () => {
+test('a write waits for its deduplication revision until its own timeout or abort, and fails if that read is refused', async () => {
   const { stamps, time, reads } = createStamps();
   const controller = new AbortController();
   const [first, later] = [stamps.refresh(1_000, undefined), stamps.refresh(5_000, undefined)];

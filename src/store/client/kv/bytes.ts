@@ -29,8 +29,8 @@ export function toBytes(bytes: Bytes, what: string): Uint8Array {
 /** V8 allocates typed arrays up to this size on its own heap. A larger one with its own buffer costs five times as much. */
 const HEAP_BYTES_MAX = 64;
 /**
- * Maximum length of a string that is encoded into a shared pool, like Node's small `Buffer`s. Longer strings use
- * `TextEncoder`.
+ * Maximum length of an ASCII string that is encoded without `TextEncoder`. Up to `HEAP_BYTES_MAX` bytes it gets its own
+ * array, and above that a slice of a shared pool, like Node's small `Buffer`s.
  */
 const SHORT_BYTES_MAX = 256;
 const POOL_BYTES = 8 * 1024;

@@ -119,7 +119,7 @@ test("an abort cancels one write's wait for the query, and affects no other writ
   assert.deepEqual(await requests(), ['query', 'c with a deadline']);
 });
 
-test('leaseNotFound for an unrelated lease fails the write, but does not disable deadlines', async () => {
+test('leaseNotFound fails a write, and causes no fallback to leases, if the store confirms that it supports TTLs', async () => {
   const { sent, write, requests } = byHand({ takesTtls: true });
   const failure = assert.rejects(write('a'), { code: 'leaseNotFound' });
   sent['a with a deadline'].reject(leaseNotFound());

@@ -32,7 +32,7 @@ for (const [run, members] of [
     }));
 }
 
-test('10,000 tenants with TTLs need one query and no lease', (t) =>
+test("puts with TTLs in 10,000 namespaces read the store's clock once, and create no lease", (t) =>
   calm(async ({ store }) => {
     const queries = [t.mock.method(store, 'readClock'), t.mock.method(store, 'secondsLeft')];
     const put = (n) => store.namespace(`t${n}/`).put('k', '', { ttlMs: HOUR_MS + n * 60_000 });

@@ -31,7 +31,7 @@ for (const [name, read] of Object.entries(READS)) {
   });
 }
 
-test("once a collection's entries are known to be small, a page takes one request and no count", async (t) => {
+test("once a collection's entries are known to be small, a page takes one request, which asks for no key count", async (t) => {
   const backend = await EmbeddedBackend.start(null, 'a');
   await using store = new BackedStore(backend);
   const call = t.mock.method(backend, 'call');

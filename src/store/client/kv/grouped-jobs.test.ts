@@ -9,7 +9,7 @@ const grouped = (length) => jobs(length, (index) => ({ group: `subscriber-${inde
 const add = (store, all) => store.transact((tx) => store.queue('deliveries').in(tx).addMany(all));
 const without = (code) => (error) => error.code === code && !error.message.includes('group');
 
-test('400 grouped jobs fit in a transaction, and the error for too many mentions groups only once', async () => {
+test('400 grouped jobs fit in a transaction, and the error for 700 states the number of grouped jobs exactly once', async () => {
   await using whole = await open(':memory:');
   const refusal = (count) => (error) => {
     assert.equal(error.code, 'requestTooLarge');

@@ -78,7 +78,7 @@ test('fifty busy instances that restart daily stay far below the lease limit, an
   }
 });
 
-test('a put that trusts the local clocks queries its lease only if either clock shows a slow write', async () => {
+test("a put marked trustingClocks queries its lease's remaining TTL only if the local clocks show that the write was slow", async () => {
   const table = leaseTable();
   const [write, batch] = [table.connect(), puts(1, HOUR_MS).map(trustingClocks)];
   await write(batch);
@@ -87,7 +87,7 @@ test('a put that trusts the local clocks queries its lease only if either clock 
   assert.equal(table.queries, 1);
 });
 
-test("storing a job's outcome skips the lease query, unlike a deduplication id or a user's key", (t) =>
+test("a lease's remaining TTL is queried when storing a job's deduplication id or a user's key, but not a job's outcome", (t) =>
   calm(async ({ store }) => {
     withoutDeadlines(withOwnDispatcher(store));
     const { mock } = t.mock.method(store, 'secondsLeft');

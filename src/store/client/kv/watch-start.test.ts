@@ -129,7 +129,7 @@ test('in an outage, the timeouts of closing a lease and of a pending watch reque
   assert.deepEqual(timedOut, ['txn']);
 });
 
-test("a lease is revoked although a watch's request is refused", async () => {
+test("closing a lease deletes its keys even if a pending watch's request for its start revision is denied", async () => {
   const beforeRead = () => setTimeout(10).then(() => Promise.reject(new RefusedError('permissionDenied', 'denied')));
   await using store = await openDelayed({ beforeRead });
   const lease = await store.lease(60);

@@ -122,7 +122,7 @@ test('cursors stay short and exact with long keys, and for a single key', async 
   }
 });
 
-test('after a compaction, an initial watch yields the differences, and only later cursors can be resumed', async () => {
+test('a watch with `initial` that falls behind a compaction yields the differences, whose cursors cannot be resumed', async () => {
   await using store = await open(':memory:');
   await putAll(store, ['changed', 'deleted', 'kept']);
   const changes = store.watch(ALL, { initial: true })[Symbol.asyncIterator]();
@@ -165,7 +165,7 @@ for (const [size, bytes] of Object.entries({ small: 1, 'too large to collect': 9
   });
 }
 
-test('a watch rejects instead of skipping changes if its revision has lost events', async () => {
+test("resuming from a cursor fails as compacted if the cursor's revision now has fewer events", async () => {
   let lost = 0;
   await using store = await openRelayed((response) => [{ ...response, events: response.events.slice(lost) }]);
   await putAll(store, ['a', 'b', 'c', 'd']);

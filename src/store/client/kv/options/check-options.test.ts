@@ -162,7 +162,7 @@ test('a buffer passed as a key, value or condition can be reused right after the
   }
 });
 
-test("a transaction's range keeps the bound that it was given", async () => {
+test('tx.range() is unaffected if its prefix buffer is modified after the call', async () => {
   await using store = await open(':memory:');
   for (const key of 'ab') await store.put(key, '');
   const found = await store.transact((tx) => {

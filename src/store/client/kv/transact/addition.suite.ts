@@ -92,7 +92,7 @@ export function additionSuite(current: () => Store): void {
     assert.deepEqual([await textOf('k1'), await textOf('k2')], ['7', '4']);
   });
 
-  it('shows an addition to a read that overlaps a later increment', async () => {
+  it('shows tx.get an earlier tx.add, but not a tx.increment that is called while the get is pending', async () => {
     const [read, sum] = await current().transact((tx) => {
       tx.add('k', 2);
       return Promise.all([tx.get('k'), tx.increment('k')]);

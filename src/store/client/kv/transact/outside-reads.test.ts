@@ -79,7 +79,7 @@ for (const [name, read] of Object.entries(READS)) {
   });
 }
 
-test("a read of an entry is refused while an unawaited write to it is in progress, but not in an update's function", async () => {
+test("reading an entry without tx is rejected after an unawaited write to it through tx, but not inside an update's callback", async () => {
   await using store = await openWithUsers();
   const users = usersOf(store.namespace('tenant/'));
   await users.put('u', { n: 0 });
@@ -126,7 +126,7 @@ test('a read with an explicit revision or consistency is neither validated nor r
   }
 });
 
-test('a read depends on the part of a range that it fetched, and on the writes made before it began', async () => {
+test('a range read without tx is unaffected by changes beyond its limit, and by tx writes made after it began', async () => {
   await using store = await openWithUsers();
   const first = () => all(store.range(USERS, { limit: 2 }));
   assert.equal(await countRuns(store, first, () => store.delete('users/u9')), 1);
@@ -258,7 +258,7 @@ test('the reads of queues, workers and watches are not checked', async () => {
   assert.equal(await countRuns(store, read, () => store.put('k', '')), 1);
 });
 
-test('a function that overwrites its own read in every run is rejected, and not retried forever', async () => {
+test('a transaction that reads and then changes a key, both without tx, is rejected instead of retried forever', async () => {
   await using store = await open(':memory:');
   const endless = store.transact(async (tx) => {
     await store.get('k');

@@ -38,7 +38,7 @@ test('prefixes that differ only in non-UTF-8 bytes keep their jobs apart', async
   for (const queue of queues) assert.equal((await queue.counts()).waiting, 1);
 });
 
-test("first writes in different namespaces do not conflict, and share the committing store's lease", async () => {
+test('concurrent first puts with a TTL into indexed collections of different namespaces do not conflict, and share one lease', async () => {
   await using served = await serveMember({ avoidsDeadlines: true });
   await using store = new BackedStore(new EmbeddedBackend(served.member, undefined, { close: async () => {} }));
   let runs = 0;

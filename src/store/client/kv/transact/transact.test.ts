@@ -62,7 +62,7 @@ test('no caller starves while three clients keep sending transactions for one ke
     assert.ok(runs.reduce((sum, count) => sum + count) < 4 * runs.length && Math.max(...runs) <= 15, runs.join());
   }));
 
-test('thirty clients need few runs for a commit on one key, and leave no long backoff behind', (t) =>
+test('thirty clients contending for one key average under eight attempts per commit, and are fast again afterwards', (t) =>
   calmCluster(async ({ connect }) => {
     collectWarnings(t);
     const stores = await times(30, (index) => connect(`client${index}`));
@@ -160,7 +160,7 @@ for (const [title, count, bodyMs, keyOf] of [
     }));
 }
 
-test('a transaction does not queue behind many starving ones of similar duration, and later starvation warns again', (t) =>
+test('a transaction does not wait behind five on its key that keep conflicting, and each such episode warns once', (t) =>
   calmCluster(async ({ connect, store: other }) => {
     const warnings = collectWarnings(t);
     const store = await connect('client');

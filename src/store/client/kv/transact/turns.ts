@@ -93,7 +93,10 @@ const WARNING_THRESHOLDS = [
 
 interface Backoff {
   readonly window: number;
-  /** Number of consecutive queued transactions through which this backoff has passed. */
+  /**
+   * Number of consecutive queued transactions that have inherited this backoff. After every `TURNS_PER_GAP` of them,
+   * the client pauses so that other clients can commit.
+   */
   readonly turns: number;
   /** Duration of the latest run at the head of the queue. */
   readonly runMs: number;
