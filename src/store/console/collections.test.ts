@@ -202,7 +202,7 @@ test('a lookup finds a time in any format, and a non-normalized stored time by i
     assert.deepEqual((await visit(`collection?prefix=users/&index=email&value0=${time}`)).text.match(/k-\w+/g), [key]);
 });
 
-test('a page reads a bounded number of stale rows and of bytes, and the next page continues', async () => {
+test('a collection page stops after 50 stale index rows or a few megabytes, and "Next page" continues from there', async () => {
   await using store = await open(':memory:');
   const visit = visitor(() => store);
   const users = usersOf(store, 'users/');

@@ -53,7 +53,7 @@ export function queueTests(getStore: () => Store, visit: Visit): void {
     assert.deepEqual([(await queue.counts()).waiting, await queue.isPaused({ group })], [2, false]);
   });
 
-  it('the console moves a delayed job, and runs it now', async () => {
+  it('the console changes a delayed job\'s delay, and "Run now" moves a delayed job to waiting', async () => {
     const store = getStore();
     const queue = store.queue('moved');
     const later = await queue.add(1, { debounceKey: 'k', delayMs: 3_600_000 });
@@ -82,7 +82,7 @@ export function queueTests(getStore: () => Store, visit: Visit): void {
     await store.delete({ prefix: 'queue/blocked/' });
   });
 
-  it('the console does not say that nothing was changed when a retry deletes a superseded job', async () => {
+  it('the console explains that retrying a failed debounced job deletes it if a newer value has run', async () => {
     const store = getStore();
     const queue = store.queue('superseded', { attempts: 1 });
     await using worker = steppedWorker(queue);
@@ -263,7 +263,7 @@ export function queueTests(getStore: () => Store, visit: Visit): void {
     await store.delete({ prefix: 'queue/counted/' });
   });
 
-  it('a throughput chart shows idle minutes as zero, whichever counter stripe holds the earlier counts', async () => {
+  it('a throughput chart shows idle minutes as zero, and sums counts that are spread over several counter keys', async () => {
     const store = getStore();
     const keys = queueKeys('striped');
     const nowMs = store.clock.date().getTime();

@@ -4,7 +4,7 @@ import { open } from '../../exports/coterie.ts';
 import { op } from '../client/kv/operations.ts';
 import { visitor } from './console.fixture.ts';
 
-test("a namespace's only lease is on the first page, although 10,000 keys precede its key", async () => {
+test("a namespace's lease page finds a leased key that follows 10,000 keys without a lease", async () => {
   await using store = await open(':memory:');
   const get = visitor(() => store.namespace('tenant/'));
   for (let batch = 0; batch < 101; batch += 1)
