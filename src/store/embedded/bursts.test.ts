@@ -60,7 +60,7 @@ for (const [state, pauseMs] of Object.entries({ busy: 0, idle: 2_000 })) {
     });
   });
 
-  test(`a queued get is neither timed out nor retried, on a store that was ${state}`, async (t) => {
+  test(`each get in a slow burst is executed once and does not time out, on a store that was ${state}`, async (t) => {
     await using store = await openFilled(t);
     skipTime(pauseMs);
     const burst = () => Promise.all(KEYS.map((key) => store.get(key)));

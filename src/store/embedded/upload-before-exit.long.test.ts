@@ -85,7 +85,7 @@ for (const [kind, optionsOf] of Object.entries(KINDS)) {
     assert.equal(await restoredKeys(to), 'a,b,c/d');
   });
 
-  test(`process.exit() warns only if the backup of a ${kind} store lacks a write, and keeps its code`, async () => {
+  test(`process.exit() warns only if the backup of a ${kind} store lacks a write, and the exit code is unchanged`, async () => {
     const [directory, options] = [
       newPath(),
       { ...(await optionsOf()), backup: { to: newPath(), intervalMs: HOUR_MS } },
@@ -128,7 +128,7 @@ test('a read-only run backs up to a new destination, even after an owner without
   assert.equal(await restoredKeys(second), 'a,b');
 });
 
-test('a client that keeps writing does not keep the owner alive for ever, and continues the backup', async () => {
+test("a shared directory's owner exits although a client keeps writing, and that client then takes over the backup", async () => {
   const [directory, options] = [newPath(), { shared: true, backup: { to: newPath() } }];
   const script = `await backedUp(); console.log('ready'); process.stdin.resume();`;
   await using owner = startOwner(directory, options, script);
@@ -229,7 +229,7 @@ for (const [kind, optionsOf] of Object.entries(KINDS)) {
   });
 }
 
-test('the exit warning advises close() only if the upload did not simply time out', async () => {
+test('the warning about an incomplete backup advises close() after process.exit(), but not after an upload timeout', async () => {
   const bucket = memoryBucket();
   await using gateway = await BucketGateway.start((request) =>
     request.method === 'PUT' ? new Promise(() => {}) : bucket(request),

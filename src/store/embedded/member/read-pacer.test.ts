@@ -64,7 +64,7 @@ for (const [name, read] of Object.entries(READS)) {
   });
 }
 
-test('under fake timers, ordinary work ends before the next timer, however slow the machine is', async (t) => {
+test('under fake timers, slow reads do not yield to the event loop if they are concurrent, or alternate with writes or ticks', async (t) => {
   t.mock.timers.enable();
   await using opened = await openSlowStore(t);
   const { store } = opened;
@@ -74,7 +74,7 @@ test('under fake timers, ordinary work ends before the next timer, however slow 
   assert.equal(await callsInOneTurn(() => Promise.all(Array.from({ length: calls }, () => store.get('key'))), 3), 3);
 });
 
-test('the rules for fake timers also hold if `setImmediate` is real', async (t) => {
+test('with fake timers but a real setImmediate, a read loop yields to the event loop unless it advances the timers', async (t) => {
   t.mock.timers.enable({ apis: ['setTimeout', 'Date'] });
   await using opened = await openSlowStore(t);
   const read = () => opened.store.get('key');

@@ -36,7 +36,7 @@ test('the age of a revision survives a restart, and a damaged record of it is ig
   assert.equal((await run()).compactRevision, revision);
 });
 
-test('a caught-up watch that cannot resume after overnight compaction gets an explanation whose advice works', async (t) => {
+test('a watch whose history aged out while the store was closed fails with advice to keep revisions, which fixes it', async (t) => {
   /** Returns the first change after the night, for a watch from a cursor and for one from a revision. */
   const resumeAfterNight = async (keepHistory) => {
     const directory = temporaryDirectory(t);

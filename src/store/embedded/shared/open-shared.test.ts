@@ -164,7 +164,7 @@ test(
   },
 );
 
-test('an owner that has responded is not reported as stopped when its connection ends', async (t) => {
+test('if the connection to an owner that has responded closes, the reported problem is a lost connection', async (t) => {
   const directory = temporaryDirectory(t);
   await using _owner = await open(directory, SHARED);
   const link = new OwnerLink({
