@@ -39,7 +39,7 @@ test('a namespace with nothing running is freed once the program drops it', asyn
   assert.equal((await store.namespace('a/').get('k')).valueText, 'v');
 });
 
-test('overlap tracking evicts old dropped namespaces, but not one that was opened again', async () => {
+test('the overlap check of bulk deletes forgets old garbage-collected namespaces, but not one that was opened again', async () => {
   await using store = await open(':memory:');
   const outer = store.collection('', anyValue);
   for (const prefix of ['dropped/', 'reopened/']) await useAndDrop(store, prefix, () => {});
@@ -80,7 +80,7 @@ test('a dropped namespace keeps its shared leases until they expire', async (t) 
   assert.equal(dropped.deref(), undefined);
 });
 
-test("a rate limiter's memory outlasts its namespace, and a reopened namespace can use the limiter", async (t) => {
+test('a rate limiter keeps its count after its namespace is garbage-collected or closed, and then reopened', async (t) => {
   await using store = await open(':memory:');
   const take = (view) => view.rateLimiter('api', { limit: 2, windowMs: 600_000 }).take();
   const dropped = await useAndDrop(store, 'a/', take);

@@ -166,7 +166,7 @@ test('a job refuses the handles of another namespace, and can still be completed
   assert.deepEqual(await keysOf(b), []);
 });
 
-test('a condition is valid in every view with its prefix, and a lease in every namespace', () =>
+test('lock.holds works in the same namespace of another client, and a lease works in any namespace', () =>
   calm(async ({ store, connect }) => {
     await using lock = await store.namespace('a/').lock('l');
     assert.ok(
@@ -225,7 +225,7 @@ test('a compare of a range without an end sees only the namespace', async () => 
   assert.deepEqual(await keysOf(store), ['t/k', 'u/k']);
 });
 
-test('a job that fails on another closed namespace is reported, but not if its own namespace closes', () =>
+test("onError gets a handler's error from using another, closed namespace, but not from closing the worker's own", () =>
   calm(async ({ store }) => {
     const [own, other] = [store.namespace('a/'), store.namespace('b/')];
     await other.close();

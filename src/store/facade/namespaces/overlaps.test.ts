@@ -187,7 +187,7 @@ test('clear() is rejected if it would delete keys of something opened outside th
   }
 });
 
-test('overlap tracking evicts old closed namespaces, and all but the first and latest collections', async () => {
+test('the overlap check of bulk deletes forgets old closed namespaces, and all but the earliest and latest collections', async () => {
   const outer = store.collection('', User);
   await store.namespace('t/0/').close();
   store.namespace('t/0/');
