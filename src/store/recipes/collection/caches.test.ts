@@ -20,7 +20,7 @@ function counting(schema) {
 const usersOf = (store, tenant, schema = User, declared = indexes) =>
   store.namespace(`${tenant}/`).collection('users/', schema, { indexes: declared });
 
-test('schema trial runs are cached across collection objects, but not across stores', async () => {
+test('later puts run the schema fewer times than the first, also through another collection, but not in another store', async () => {
   const schema = counting(User);
   const runsOfPut = async (users, key) => {
     schema.runs = 0;

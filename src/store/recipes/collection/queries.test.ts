@@ -80,7 +80,7 @@ test('a watch delivers only the changes within its bounds', async () => {
   await assert.rejects(keysOf(events.watch({ from: 'b', to: 'a' })), /range is empty/);
 });
 
-test('a short list by key takes one request, and keeps the options of a range read', async () => {
+test('a short collection.list() takes one request, and list() honours sortBy, minModRevision and revision', async () => {
   assert.equal((await costOf(() => keysOf(notes.list({ limit: 2 })))).requests, 1);
   await using _ = await store.lock('notes/lock');
   assert.deepEqual(await keysOf(notes.list({ sortBy: 'create', order: 'descend', limit: 2 })), ['bob/1', 'ada/2']);
@@ -96,7 +96,7 @@ test('a list requests no sorting, which would make etcd read the rest of the ran
   assert.deepEqual(orders, new Set(['none']));
 });
 
-test('a count by key reads no entry values, even if some keys have TTLs or are locks', async () => {
+test('collection.count() reads no entry values, even if some keys have TTLs or are locks', async () => {
   const texts = store.collection('texts/', Note);
   for (const key of ['a', 'b', 'c'])
     await texts.put(key, { owner: key.repeat(1_000) }, key === 'b' ? { ttlMs: 600_000 } : {});
@@ -108,7 +108,7 @@ test('a count by key reads no entry values, even if some keys have TTLs or are l
   assert.deepEqual(await costOf(() => texts.count({ verify: false })), { result: 4, requests: 1, valueBytes: 0 });
 });
 
-test('a count by key caches a few keys with a TTL, and stays correct when they change', async () => {
+test('a repeated collection.count() takes one request if few entries have a TTL, and stays correct as entries and locks change', async () => {
   const texts = store.collection('leased/', Note);
   const expiring = { ttlMs: 600_000 };
   for (const key of ['', 'a', 'b', 'b\0', 'c']) await texts.put(key, { owner: key }, key === 'a' ? {} : expiring);
@@ -125,7 +125,7 @@ test('a count by key caches a few keys with a TTL, and stays correct when they c
   assert.deepEqual([await texts.count(), await texts.count()], [204, 204]);
 });
 
-test('a count by key caches no more leased keys than fit into a request', async () => {
+test('collection.count() stays within the request size limit if many entries have long keys and a TTL', async () => {
   // Only a server limits the size of a read.
   const call = (request, signal) => {
     assert.ok(StoreRequest.encode(request).length <= DEFAULT_REQUEST_LIMITS.requestBytesMax);

@@ -89,7 +89,7 @@ test('the next run starts on time after a run has failed permanently', () =>
   }));
 
 for (const ending of ['fails', 'succeeds'])
-  test(`a run that becomes due during the previous run's extra attempt still executes if that attempt ${ending}`, () =>
+  test(`a run that becomes due during the previous run's sixth attempt still executes if that attempt ${ending}`, () =>
     scenario(async ({ start, until, runs, status }) => {
       await start('m', EVERY_MINUTE, async (run) => {
         if (run.attempt === 6) await until(62);
@@ -99,7 +99,7 @@ for (const ending of ['fails', 'succeeds'])
       assert.deepEqual([runs, (await status()).skipped], [[...times(6), 60], undefined]);
     }));
 
-test("a NonRetryableError stops a cron run's extra attempts", () =>
+test("a NonRetryableError in a cron run's sixth attempt stops its retries", () =>
   scenario(async ({ start, until, runs }) => {
     await start('m', MONTHLY, ({ attempt }) => (attempt < 6 ? fail() : Promise.reject(new NonRetryableError('no'))));
     await until(130);
@@ -127,7 +127,7 @@ for (const [crashing, expected] of [
       assert.equal(lastRun?.outcome, crashing === expected ? 'failed' : 'completed');
     }));
 
-test("a deploy that interrupts an extra attempt does not stop the run's retries", () =>
+test("a deploy that interrupts a run's sixth attempt does not stop its retries", () =>
   scenario(async ({ start, until, status }) => {
     const old = await start('old', MONTHLY, ({ attempt }) => (attempt < 6 ? fail() : forever()));
     await until(35);
@@ -162,7 +162,7 @@ test('a failure warning includes the total number of attempts only once that is 
     assert.deepEqual(warnings, [...[1, 2, 3, 4, 5].map((attempt) => `attempt ${attempt}`), 'attempt 6 of 6']);
   }));
 
-test('a run awaiting its retry is reported with retryAt, and a trigger does not make it overdue', () =>
+test("a failed run's retryAt is reported, also after a manual trigger has run in between", () =>
   scenario(async ({ cluster: { store }, start, until, status }) => {
     const cron = await start('m', MONTHLY, failFirstRun);
     await until(35);

@@ -26,7 +26,7 @@ function countVisits(t) {
 }
 
 for (const shards of [null, ['m'], 2])
-  test(`a lock handover does not scan all waiters, with shards: ${JSON.stringify(shards)}`, async (t) => {
+  test(`passing a released lock to the next waiter does not scan all waiters, with shards: ${JSON.stringify(shards)}`, async (t) => {
     await using served = await serveMember();
     if (shards !== null) await enableSharding([served], shards);
     await using store = connect(served.address, LONG_TIMEOUT);

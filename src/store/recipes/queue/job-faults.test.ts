@@ -83,7 +83,7 @@ test('a drain finishes under fake timers that never advance', async (t) => {
   assert.equal(await store.queue('q').drain(), 1);
 });
 
-test('a drain spares later retries of jobs that were active or failed when it began, but not of delayed jobs', (t) =>
+test('drain() removes a job that was delayed when it began, but not active or failed jobs that are requeued during it', (t) =>
   calmCluster(async ({ store, connect }) => {
     const queue = store.queue('q', { attempts: 1 });
     await queue.addMany(['failed', 'delayed', 'active'].map((id) => ({ id, value: 0 })));
@@ -272,7 +272,7 @@ test('the job of a dead worker is requeued although its progress nearly fills a 
     assert.equal((await queue.get(id)).state, 'completed');
   }));
 
-test('a group continues after a cancellation on a full store, even for jobs added during its first check', (t) =>
+test("a group's next job starts after a cancellation on a full store, even if both were added as the dispatcher read the group", (t) =>
   calmCluster(async ({ store, connect }) => {
     const queue = connect('producer').queue('q');
     await queue.cancel(await queue.add('cancelled', { group: 'g' }));

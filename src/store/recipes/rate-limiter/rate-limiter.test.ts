@@ -5,7 +5,7 @@ import { KeyMemory } from './key-memory.ts';
 import { Permits } from './permits.ts';
 import { RateLimiters } from './rate-limiter.ts';
 
-test('an idle key retains the age of its permits, however many other keys there are', () =>
+test("a key's permit is freed on time although 200 other keys were used meanwhile", () =>
   calm(async ({ store }) => {
     const limiter = store.rateLimiter('api', { limit: 1, windowMs: 60_000 });
     assert.equal((await limiter.take('ada')).allowed, true);
@@ -17,7 +17,7 @@ test('an idle key retains the age of its permits, however many other keys there 
     assert.equal((await limiter.take('ada')).allowed, true);
   }));
 
-test('a key that was idle keeps adding permits to its own bucket', () =>
+test('two rate-limited keys that are used alternately each keep their count in one stored key', () =>
   calm(async ({ store }) => {
     const limiter = store.rateLimiter('api', { limit: 100, windowMs: 60_000 });
     for (const remaining of [99, 98, 97])
@@ -25,7 +25,7 @@ test('a key that was idle keeps adding permits to its own bucket', () =>
     assert.equal(await store.count({ prefix: '' }), 2);
   }));
 
-test('an idle key retains the expiry time of the bucket lease that blocks it', () =>
+test("repeated denials of a key query its lease's TTL only once, although other keys are used in between", () =>
   calm(async ({ store }) => {
     const rate = { limit: 1, windowMs: 60_000 };
     await store.rateLimiter('api', rate).take();
@@ -42,7 +42,7 @@ test('an idle key retains the expiry time of the bucket lease that blocks it', (
     assert.equal(questions, 1);
   }));
 
-test('a reactivated key is not packed away when another key becomes idle', () =>
+test("a take() waits for its key's in-flight take(), although another key was used in between", () =>
   calm(async ({ store }) => {
     let commits = 0;
     let held = null;
@@ -67,7 +67,7 @@ test('a reactivated key is not packed away when another key becomes idle', () =>
     assert.deepEqual([(await second).remaining, (await third).remaining], [98, 97]);
   }));
 
-test('an idle key notices that another client has added to a bucket', () =>
+test("a key's remaining permits reflect another client's takes, although other keys are used in between", () =>
   calm(async ({ store }) => {
     const rate = { limit: 40, windowMs: 60_000 };
     const [limiter, other] = [1, 2].map(() => new RateLimiters(store, async () => 0).named('api', rate));
@@ -79,7 +79,7 @@ test('an idle key notices that another client has added to a bucket', () =>
     assert.equal((await limiter.take('ada')).allowed, false);
   }));
 
-test('a read frees the permits of the last bucket once the store has deleted it', () =>
+test('a used permit is available again after a read finds that its stored key was deleted', () =>
   calm(async ({ store }) => {
     const permits = new Permits(store, 'limit/', { limit: 1, windowMs: 60_000 });
     await permits.takeUnconditionally(1);
@@ -89,7 +89,7 @@ test('a read frees the permits of the last bucket once the store has deleted it'
     assert.equal(permits.available, 1);
   }));
 
-test("repacking a key's state preserves newer reads, and never reuses a bucket whose write failed", () =>
+test("packing and unpacking a key's state keeps the permits it has read, and after a failed write it uses a new stored key", () =>
   calm(async ({ store }) => {
     const rate = { limit: 100, windowMs: 60_000 };
     const resume = (from: Permits, through = store): Permits => {

@@ -59,7 +59,7 @@ export function topicTests(current: () => Store): void {
     assert.deepEqual(values(await first(1, topic, { after })), ['new']);
   });
 
-  it('a subscriber still receives messages that expired after the compacted revision', async () => {
+  it('a subscriber behind a compaction still receives a message that was deleted after that compaction', async () => {
     const store = current();
     const topic = store.topic<number>('late');
     const after = await topic.publish(1);

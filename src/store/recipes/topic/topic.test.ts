@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { open } from '../../../exports/coterie.ts';
 import { WatchCompactedError } from '../../client/kv/watch-position.ts';
 
-test('no gap is reported if too few compacted revisions are unaccounted for to hide a lost message', async () => {
+test('onPossibleGap is not called if the stored messages account for all compacted revisions that could hold one', async () => {
   await using store = await open(':memory:');
   const topic = store.topic<number>('news');
   const after = await topic.publish(1);
@@ -15,7 +15,7 @@ test('no gap is reported if too few compacted revisions are unaccounted for to h
   }
 });
 
-test('a gap is reported if just enough compacted revisions are unaccounted for to hide a lost message', async () => {
+test("onPossibleGap is called if a message was published, deleted and compacted after the subscriber's position", async () => {
   await using store = await open(':memory:');
   const topic = store.topic<number>('news');
   const after = await topic.publish(1);

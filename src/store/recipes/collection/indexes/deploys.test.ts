@@ -56,7 +56,7 @@ test("a put is rejected if the schema's conversion would make an indexed value u
   await assert.rejects(open(schema, onA).put('k', { a: '5' }), { code: 'invalidValue', message: /a: the schema/ });
 });
 
-test('every instance rejects a new unindexable value, but preserves an existing one', async () => {
+test('a put of an unindexable value is rejected even without declaring the index, but an update preserves a stored one', async () => {
   const schema = z.object({ a: z.unknown(), views: z.number() });
   await open(schema).put('older', { a: {}, views: 0 });
   await open(schema, onA).put('canary', { a: 1, views: 0 });

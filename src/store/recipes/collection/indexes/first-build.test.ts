@@ -35,7 +35,7 @@ test('concurrent first writes from several clients cannot create a duplicate uni
   assert.deepEqual(puts.map(({ reason }) => reason?.code).sort(), ['uniqueViolation', 'uniqueViolation', undefined]);
 });
 
-test('above 1,000 entries, an unbuilt unique index rejects only new values, and only where declared', async () => {
+test('with over 1,000 entries, a collection that declares an unbuilt unique index rejects only writes of new indexed values', async () => {
   await fill(1_001, (at) => `E${at}`);
   const users = usersOf();
   for (const key of ['new', '0'])
@@ -94,7 +94,7 @@ test('the first write builds an index on a defaulted field without rewriting the
   assert.deepEqual((await root.get('u/1')).json(), { email: '1' });
 });
 
-test("when a transaction's write stores index definitions, only lookups outside tx that match its entry are rejected", async () => {
+test("after a transaction's put stores index definitions, a lookup without tx is rejected only if it matches the new entry", async () => {
   const store = connect();
   const users = usersOf(store, User.partial());
   const byEmail = users.index('email');

@@ -180,7 +180,7 @@ test('an interrupted build resumes, but never skips an entry that had a problem'
   assert.ok(!requests.some(({ key, keysOnly }) => keysOnly === false && String(Buffer.from(key)) === 'u/'));
 });
 
-test('a build leaves no row for an entry that a raw write gave a lease, which expires mid-build', async () => {
+test('a build leaves no index row for an entry that expires mid-build, whose lease was set by a write bypassing the index', async () => {
   await users.put('a', { email: 'a' });
   const lease = await other.lease(60);
   await plain.put('a', { email: 'a' }, { lease });
@@ -202,7 +202,7 @@ test('a build terminates even if an entry is changed and one added before every 
   assert.equal(await other.count({ prefix: '_coterie/index/u%2F/v1/' }), 130 + serial);
 });
 
-test('a write does not overwrite a stale unique row that becomes valid before the commit', async () => {
+test('a put fails with uniqueViolation if a deleted entry with the same unique value is recreated just before the commit', async () => {
   await users.put('a', { email: 'x' });
   await plain.delete('a');
   onRequest = (request) => writes(request) && plain.put('a', { email: 'x' });

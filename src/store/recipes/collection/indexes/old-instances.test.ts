@@ -99,7 +99,7 @@ test('with generated defaults in a unique index, old instances can write, and th
   }
 });
 
-test('a cursor at an entry with a generated default is rejected until that default is stored', async () => {
+test('paging past an entry whose indexed field has a generated default fails until a build stores that default', async () => {
   let time = 0;
   const current = open(Old.extend({ a: z.number().default(() => ++time) }), onA);
   await current.put('new', { n: 0 });
@@ -191,7 +191,7 @@ test('a migration stores the generated defaults of more than 1,000 entries of a 
   assert.deepEqual([await current.index('a').count(), await markerCount()], [1_002, 0]);
 });
 
-test('a build removes a recorded default that the schema no longer has', async () => {
+test("after a schema drops a unique field's default and the index is rebuilt, several entries may omit the field", async () => {
   await open(New, uniqueAN).put('first', { n: 0 });
   const current = open(Old.extend({ a: z.string().optional() }), uniqueAN);
   await current.index('a').build();
@@ -223,7 +223,7 @@ test('lookups are rejected if over 1,000 entries lack a stored default, until a 
   assert.deepEqual([await index.count(), await markerCount(), (await definition()).shapes], [1_002, 0, undefined]);
 });
 
-test('an index definition lists a bounded number of entry shapes, and entries of other shapes are still found', async () => {
+test('an index definition records a bounded number of field-name combinations, and entries with others are still counted', async () => {
   await open(New, onA).put('first', { n: 0 });
   const loose = open(z.any());
   for (let n = 0; n < 140; n += 1) await loose.put(`k${n}`, { n, [`field${n}`]: 0 });
@@ -232,7 +232,7 @@ test('an index definition lists a bounded number of entry shapes, and entries of
   assert.equal(await markerCount(), 0);
 });
 
-test('a missing-field marker expires with its entry, is ignored if stale, and is deleted by a build or drop', async () => {
+test("the index's record that an entry lacks the field expires with the entry, is ignored if stale, and is deleted by build or dropIndex", async () => {
   const [old, current] = [open(Old), open(New, onA)];
   await current.put('first', { n: 0 });
   const lease = await root.lease(60);
@@ -262,7 +262,7 @@ test("a build stores a pre-existing entry's default, or marks the field as missi
   }
 });
 
-test("an index row count excludes a unique row reserved for another schema's default", async () => {
+test("count({ verify: false }) excludes an entry whose unique value comes only from another schema's default", async () => {
   const old = open(Old.extend({ a: z.string().optional() }), uniqueAN);
   await open(New, uniqueAN).put('new', { n: 0 });
   await old.put('old', { n: 1 });
@@ -280,7 +280,7 @@ test('a value that the schema derives from an entry is never recorded as a defau
   }
 });
 
-test('an entry is found by its stored value, and not by a fallback, until a migration replaces that value', async () => {
+test('an entry that fails a .catch() field is indexed by its stored value, until a migration stores the fallback', async () => {
   const schema = Old.extend({ a: z.enum(['m']).catch('m') });
   const current = open(schema, onA);
   const countOf = (a) => current.index('a').count({ where: { a } });

@@ -162,7 +162,7 @@ test('the type check adds no conflict to a transaction', async () => {
   assert.equal(runs, 1);
 });
 
-test("an empty lookup takes one request once its value's type is known to be valid", async () => {
+test('a lookup without a match takes one request if an earlier lookup has checked the same value type', async () => {
   const schema = schemaOf(z.number());
   await open(schema).put('k', { a: 1 });
   await open(schema).index('a').get(2);

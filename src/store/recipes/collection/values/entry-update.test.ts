@@ -32,7 +32,7 @@ test('an update preserves unknown fields at any depth, and removes what the call
   });
 });
 
-test('a new array element inherits no unknown fields, and an ambiguous copy is rejected', async () => {
+test('a new array element inherits no unknown fields, and an update is rejected if it may be a copy of a stored element', async () => {
   const oat = { sku: 'oat', count: 1 };
   const withItems = (change) => updated('b/', order, stored, (old) => ({ ...old, items: change(old.items) }));
   assert.deepEqual((await withItems((all) => [oat, ...structuredClone(all)])).items, [oat, tea, jam]);
@@ -254,7 +254,7 @@ test('an old field name is removed when the value changes, even if it equalled t
     assert.deepEqual(await updated('l/', renamed, { ...before, x: 1 }, () => ({ plan: 'pro' })), { plan: 'pro', x: 1 });
 });
 
-test('an object that the schema renames keeps empty or duplicate unknown values, and cannot gain a field', async () => {
+test('an update preserves the unknown fields of an object that the schema renames, and rejects adding a field to that object', async () => {
   const user = ({ address, home = address, n }) => ({ home: { city: home.city, floor: home.floor }, n });
   for (const unknown of [[], 'Oslo']) {
     const before = { address: { city: 'Oslo', unknown }, n: 1 };
@@ -305,7 +305,7 @@ test('a computed field stored by release 0.10 is removed when its value changes'
   });
 });
 
-test('a renamed array masked by a fallback is preserved, and cannot be replaced', async () => {
+test('an update preserves, and refuses to replace, an array stored under an old name that .catch() hides', async () => {
   const roles = z.array(z.enum(['user'])).catch([]);
   const renaming = z.preprocess(
     ({ groups, ...rest }) => ({ roles: groups, ...rest }),

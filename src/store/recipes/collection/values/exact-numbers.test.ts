@@ -81,7 +81,7 @@ test('array elements whose ids round to the same number each keep their own digi
   assert.equal(await updated(stored, sorted, (all) => all.slice(1)), list([2, B], [1, A]));
 });
 
-test('an element with a fallback is not confused with an equal-looking one whose id rounds the same', async () => {
+test('a no-op update preserves two array elements that look equal after id rounding and .catch()', async () => {
   const stored = `[{"id":${A},"status":"refunded"},{"id":${B},"status":"due"}]`;
   const schema = z.array(z.object({ id: z.number(), status: z.enum(['due']).catch('due') }));
   assert.equal(await updated(stored, schema, (same) => same), stored);
@@ -93,7 +93,7 @@ test('numbers keep their digits when their array shifts, or their object moves',
   assert.equal(text, `{"ids":[0,${A},${B}],"from":{"id":${B}},"to":{"id":${A}}}`);
 });
 
-test('a long number moved to another field keeps its digits, and is rejected if another rounds the same', async () => {
+test('a long integer moved to another field keeps its digits, but the update fails if two stored integers round to it', async () => {
   const rename = ({ id, ...rest }) => ({ ...rest, userId: id });
   assert.equal(await updated(`{"id":${A}}`, z.any(), rename), `{"userId":${A}}`);
   await assert.rejects(updated(`{"id":${A},"next":${B}}`, z.any(), rename), { code: 'invalidValue' });

@@ -33,7 +33,7 @@ test('an update preserves an array element whose schema fallback equals another 
   await assertKept(z.array(Status.catch('due')), ['due', 'refunded'], { fields: ['a'], arrayField: 'a' });
 });
 
-test("an update preserves an object without an id whose fallback field equals another element's", async () => {
+test("an update preserves an array element without an id, although .catch() makes its field equal another element's", async () => {
   await assertKept(z.array(z.object({ status: Status.catch('due'), cents: z.number() })), [
     { status: 'refunded', cents: 1, reason: 'late' },
     { status: 'due', cents: 2 },
@@ -68,7 +68,7 @@ test('an update preserves a value whose fallback is random or depends on the tim
   }
 });
 
-test("removing a value stored under an old name does not store another field's fallback", async () => {
+test('removing a value stored under an old field name preserves a sibling value that .catch() hides', async () => {
   const user = z.object({ alias: z.string().optional(), status: Status.catch('due') });
   const renamed = z.preprocess(({ nick, ...rest }) => ({ ...(nick && { alias: nick }), ...rest }), user);
   const remove = update((value) => ({ ...value, a: { status: value.a.status } }));
@@ -130,7 +130,7 @@ async function assertChanges(field, stored, cases) {
   }
 }
 
-test('a value masked by a fallback does not move to an equal-looking element', async () => {
+test('an array element that .catch() hides is not confused with an element that really equals the fallback', async () => {
   const stored = ['refunded', 'due'];
   await assertChanges(z.array(Status.catch('due')), stored, [
     [(all) => all.with(0, 'paid'), ['paid', 'due']],
@@ -141,7 +141,7 @@ test('a value masked by a fallback does not move to an equal-looking element', a
   ]);
 });
 
-test('a value masked by a fallback does not move to an object with the same visible strings', async () => {
+test('a field value that .catch() hides does not move to another array element that differs only in a number', async () => {
   const lines = z.array(z.object({ status: Status.catch('due'), cents: z.number() }));
   const [refunded, due] = ['refunded', 'due'].map((status) => (cents) => ({ status, cents }));
   for (const cents of [1, 2]) {
@@ -156,7 +156,7 @@ test('a value masked by a fallback does not move to an object with the same visi
   await assertChanges(lines, [refunded(1)], [[([{ status }]) => [{ status, cents: 9 }], UNCLEAR]]);
 });
 
-test('fallbacks are detected even if an asynchronous schema step throws for a trial value', async () => {
+test('an update preserves a value that .catch() hides, even if an async preprocess step throws while the schema is probed', async () => {
   const named = z.preprocess(async (all) => all.map((name) => name.name ?? name), z.array(z.string()));
   const constant = { kind: 'card', last4: '' }; // Zod copies a fallback unless it comes from a function
   const field = z.object({ named, card: Card.unwrap().catch(() => constant) });
@@ -165,7 +165,7 @@ test('fallbacks are detected even if an asynchronous schema step throws for a tr
   await new Promise(setImmediate); // An unhandled rejection fails the test.
 });
 
-test('modifying a fallback value is rejected, but adding an element beside it is allowed', async () => {
+test('an update is rejected if it edits an object that .catch() substituted, but may add an array element beside it', async () => {
   const field = z.object({ status: Status.catch('due'), id: z.coerce.string(), cards: z.array(Card), card: Card });
   const card = { kind: 'card', last4: '1234' };
   for (const hidden of [WALLET, { ...WALLET, last4: '9' }]) {
@@ -184,7 +184,7 @@ test("a valid object that happens to equal its schema's fallback is updated norm
     await assertChanges(field, { status, note: 'x' }, [[(old) => ({ ...old, n: 1 }), { status, n: 1, note: 'x' }]]);
 });
 
-test('a new array replaces a value masked by a fallback, unless it may be a copy of the fallback', async () => {
+test('an update may replace a value that .catch() hides with a new array, but not with a possible copy of the fallback', async () => {
   for (const roles of [[], ['guest'], ['guest', 'guest']]) {
     const revoke = (value) => ({ ...value, a: [...roles] });
     for (const fallback of [roles, () => [...roles]]) {
@@ -215,7 +215,7 @@ test('the update callback gets a copy of a constant fallback object', async () =
   assert.equal((await store.get('constants/k')).valueText, text);
 });
 
-test('a constant fallback in one union member is detected after an element of another member', async () => {
+test('an update preserves a value that .catch() hides in a union, even after an array element of another union member', async () => {
   const member = (type, list) => z.object({ type: z.literal(type), list });
   const union = z.union([member('ids', z.array(z.coerce.string())), member('states', z.array(Status).catch([]))]);
   const states = { type: 'states', list: ['refunded'] };
@@ -223,7 +223,7 @@ test('a constant fallback in one union member is detected after an element of an
   assert.deepEqual(result, [{ type: 'ids', list: [1] }, states]);
 });
 
-test('many converted fields do not exhaust the schema trial runs needed to detect a later fallback', async () => {
+test('an update preserves a value that .catch() hides, even after 100 values that the schema converts', async () => {
   const numbers = Array.from({ length: 100 }, (_, at) => at);
   const line = z.object({ name: z.string().toLowerCase() });
   const lines = numbers.map((at) => ({ name: `Line ${at}`, hidden: at }));
@@ -238,7 +238,7 @@ test('many converted fields do not exhaust the schema trial runs needed to detec
   }
 });
 
-test('a detected fallback still applies to later elements once the trial-run limit is reached', async () => {
+test('an update preserves two array elements that .catch() hides, with 100 converted elements between them', async () => {
   const member = (type, list) => z.object({ type: z.literal(type), list });
   const union = z.union([member('ids', z.array(z.coerce.string())), member('states', z.array(Status).catch([]))]);
   const states = { type: 'states', list: ['refunded'] };

@@ -161,7 +161,7 @@ test('a computed field is not stored, even if declared, random on each read, or 
   assert.deepEqual(await stored(z.record(z.string(), Declared), many({ a: 1, twice: 2 })), many({ a: 1 }));
 });
 
-test('a fallback is stored, even if the schema copies its input first', async () => {
+test('a put of an invalid field stores its .catch() fallback, even if the schema copies its input first', async () => {
   const Invoice = z.object({ n: z.number(), status: z.enum(['due', 'paid']).catch('due') });
   for (const schema of [Invoice, z.preprocess((invoice) => ({ ...invoice }), Invoice)])
     for (const [status, expected] of [
@@ -192,7 +192,7 @@ test('a computed field is stored if it is indexed, and each update computes it a
   }
 });
 
-test('a default is stored even if it is a catch() fallback, or comes from a spread', async () => {
+test('a generated default is stored, even if it comes from .catch() or from a preprocess step', async () => {
   let now = '2026-01-01T00:00:00Z';
   const source = z.preprocess((given) => ({ id: randomUUID(), ...given }), z.object({ id: z.string() }));
   const events = store.collection('events/', z.object({ source, at: z.iso.datetime().catch(() => now) }));

@@ -128,7 +128,7 @@ test("a job is read from the transaction's snapshot, and a compaction makes the 
   assert.deepEqual(seen, [['gone', false]]);
 });
 
-test('a job that an older release moved without indexing is found, and moving it again causes a conflict', async () => {
+test('changeDelay in a transaction finds a job whose state an older release changed, and retries if it changes again', async () => {
   await using store = await open(':memory:');
   const queue = store.queue('q');
   await queue.add(1, { id: 'a' });
@@ -145,7 +145,7 @@ test('a job that an older release moved without indexing is found, and moving it
   assert.deepEqual(await queue.counts(), { waiting: 1, delayed: 0, active: 0, failed: 0 });
 });
 
-test('an invalid call fails the transaction unless caught, and does not reserve its job id', async () => {
+test('an invalid cancel or changeDelay fails the transaction unless caught, and an aborted call does not block another on that job', async () => {
   await using store = await open(':memory:');
   const queue = store.queue('q');
   const id = await queue.add(1, LATER);
@@ -169,7 +169,7 @@ test('an invalid call fails the transaction unless caught, and does not reserve 
   assert.deepEqual(await Array.fromAsync(queue.list('waiting'), ({ value }) => value), [1]);
 });
 
-test('a transaction reserves a job id per queue and namespace, and a numeric id equals its string', async () => {
+test('a transaction rejects add and cancel of one job id, numeric or string, only within the same queue and namespace', async () => {
   await using store = await open(':memory:');
   const [queue, ...others] = [store.queue('q'), store.queue('r'), store.namespace('a/').queue('q')];
   await queue.add(1, { id: '7' });

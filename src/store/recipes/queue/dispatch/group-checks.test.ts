@@ -29,7 +29,7 @@ test('groups with a high concurrency and a backlog do not starve the groups whos
     assert.equal(new Set(started).size, groups.length);
   }));
 
-test('a delayed check of a group without free slots does not delete a newer check request', () =>
+test("a late commit that found a group at its concurrency limit does not delete a newer job's request to recheck the group", () =>
   calm(async ({ store }) => {
     const queue = store.queue('q');
     const cancelled = await queue.add(1, { group });
@@ -72,7 +72,7 @@ test('a group fills all its slots promptly, although each dispatch step admits o
     await worker.close({ timeoutMs: 0 });
   }));
 
-test('a dispatcher that cannot read its groups backs off, however many check requests are pending', (t) =>
+test('a dispatcher whose reads of job groups fail backs off, even with 150 groups waiting', (t) =>
   calm(async ({ store, connect }) => {
     const own = withOwnDispatcher(connect('worker'));
     await store.queue('q').addMany(numbersBelow(150).map((value) => ({ value, group: `g${value}` })));

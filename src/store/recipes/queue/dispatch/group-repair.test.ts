@@ -15,7 +15,7 @@ const withUncheckedGroup = (program) =>
     await program(store, id);
   });
 
-test('only one of the workers that start together repairs the groups', () =>
+test('of three workers that start together, only one requests a recheck of a group whose job is stuck', () =>
   withUncheckedGroup(async (store) => {
     const workers = ['a', 'b', 'c'];
     for (const worker of workers) await store.put(keys.worker(worker), '');

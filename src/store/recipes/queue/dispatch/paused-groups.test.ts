@@ -105,7 +105,7 @@ for (const [state, prepare] of Object.entries(STATES)) {
     }));
 }
 
-test('a job moved back to its paused group stays ahead of jobs from a producer whose clock is behind', () =>
+test("a paused group keeps its order if its first job was ready to start and a later producer's clock is behind", () =>
   calm(async ({ store }) => {
     const queue = store.queue('q');
     await admitWithoutClaim(store, queue, twoJobs());

@@ -122,7 +122,7 @@ async function longestWaitMs({ store, connect }, { workers, concurrency, runMs, 
   return Math.max(...waitsMs);
 }
 
-test('waits for the turns of busy workers do not add up under a rate limit', () =>
+test('under a generous rate limit, jobs start within 400 ms although more and more workers are busy', () =>
   calm(async (world) => {
     const options = { rateLimit: { limit: 1_000, windowMs: 1_000 } };
     const load = { workers: 16, concurrency: 1, runMs: 1_000, intervalMs: 10, jobs: Array(14).fill({}), options };
@@ -137,7 +137,7 @@ test('a stream of urgent jobs does not delay another job while workers are idle'
     assert.ok(waitMs < 200, `${waitMs} ms`);
   }));
 
-test('after a pause, the only free worker takes jobs by priority, even out of its turn', () =>
+test('after a queue resumes, the only free worker of four takes all jobs in priority order', () =>
   calm(async ({ store }) => {
     const [queue, seen] = [store.queue('q'), []];
     const workers = numbersBelow(4).map(() =>
@@ -178,7 +178,9 @@ test('workers under a rate limit take a backlog in order, without reading all of
     assert.ok(Math.max(...limits) <= 200, `a read of ${Math.max(...limits)} keys`);
   }));
 
-test('workers that have lost a race finish a backlog under fake timers', { timeout: 60_000 }, async (t) => {
+test('under fake timers, three competing workers finish a backlog although one handler hangs', {
+  timeout: 60_000,
+}, async (t) => {
   t.mock.timers.enable();
   await using store = await open(':memory:');
   const queue = store.queue('q');

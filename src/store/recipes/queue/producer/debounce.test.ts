@@ -72,7 +72,7 @@ test('a debounced job whose worker died during its last attempt still runs a new
     assert.equal(await queue.result(id), 2);
   }));
 
-test("a group check does not start a debounced job's successor while the job is running", () =>
+test('rechecking all groups does not start a second job of a debounce key while the first is running', () =>
   calm(async ({ store }) => {
     const queue = store.queue('q', { groupConcurrency: 4 });
     await using worker = steppedWorker(queue);
@@ -84,7 +84,7 @@ test("a group check does not start a debounced job's successor while the job is 
     assert.deepEqual(worker.seen, [1]);
   }));
 
-test('cancelling a running debounced job starts its successor, and cancelling a successor lets the older job get new values', () =>
+test('cancelling a running debounced job starts the next one, and cancelling the next one sends new values to the older job', () =>
   calm(async ({ store }) => {
     const queue = store.queue('q', { attempts: 2, backoffMs: 10_000 });
     await using worker = steppedWorker(queue);

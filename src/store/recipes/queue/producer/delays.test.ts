@@ -94,7 +94,7 @@ test('a delay may be negative or have a fraction, but must be a finite number', 
     assert.deepEqual(seen, ['a1', 'b1', 'c1', 'c1']);
   }));
 
-test('a job stamped by a fast clock does not keep a postponed job behind a continuous backlog', (t) =>
+test('a job that calls retryAfter is not starved by a backlog after a producer with a fast clock has added a job', (t) =>
   calm(async ({ store, connect }) => {
     const [queue, producer] = [store.queue('q'), connect('producer')];
     await anHourAhead(t, producer, () => producer.queue('q').add('other'));

@@ -36,7 +36,7 @@ test('the job.transact callback is not rerun after a commit whose response was l
     assert.equal((await store.get('n')).valueText, '1');
   }));
 
-test('a delayed commit cannot apply once the callback is rerun, even if its reads are valid again', (t) =>
+test('a delayed job.transact commit has no effect once the callback is rerun, even if the keys it read have changed back', (t) =>
   calmCluster(async ({ store }) => {
     const queue = store.queue('q', { attempts: 1 });
     let [runs, sendLate] = [0, null];

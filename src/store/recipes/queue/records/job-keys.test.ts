@@ -30,7 +30,7 @@ test('a malformed job state key is an error that names the key and the field', (
     assert.throws(() => read(json), { code: 'badStoredFormat', field, message: /job state key "q\/failed\/1\/id"/ });
 });
 
-test('a job has the same preferred worker as in 0.2', () => {
+test('a job id hashes to the same preferred worker as in release 0.2', () => {
   for (const id of ['a', 'order/7', 'é😀x', 'z'.repeat(100)]) {
     let hash = 0;
     for (const character of id) hash = (31 * hash + character.codePointAt(0)) >>> 0;

@@ -8,12 +8,12 @@ function after(...types) {
   return [name, fence];
 }
 
-test('a lost lease does not fence the handler, whose write may still be stored', () => {
+test("losing the worker's lease does not block the handler's writes, and a stored outcome still ends the attempt", () => {
   assert.deepEqual(after('loseLease'), ['leaseLost', null]);
   assert.deepEqual(after('loseLease', 'stored'), ['ended', null]);
 });
 
-test('the first of a timeout and an abandonment decides the state, regardless of when the lease is lost', () => {
+test('an attempt that both times out and is abandoned keeps the state of the earlier event, even if its lease is lost', () => {
   assert.deepEqual(after('timeOut', 'abandon', 'loseLease'), ['timedOut', 'timeOut']);
   assert.deepEqual(after('loseLease', 'abandon', 'timeOut'), ['abandoned', 'abandon']);
 });

@@ -74,7 +74,7 @@ for (const [ending, end, counter] of [
   ['job.done without writes', (job) => job.done(), /^1$/],
   ['job.done with a write', (job) => job.done(op.put('paid', '')), /^1\/\d+$/],
 ]) {
-  test(`only a completion with its own writes uses a striped counter: ${ending}`, () =>
+  test(`the completed-jobs counter is split over several keys only for completions with their own writes: ${ending}`, () =>
     calm(async ({ store }) => {
       const queue = store.queue('q');
       await using _worker = queue.work(end);
@@ -226,7 +226,7 @@ for (const [what, mishap] of Object.entries(MISHAPS)) {
     }));
 }
 
-test('a revoked batch cannot commit, even if all its claims and reads are still current', (t) =>
+test('a delayed batch of completions cannot commit after the worker has fenced it off, although nothing else has changed', (t) =>
   calm(async ({ store }) => {
     const late = Promise.withResolvers();
     const { outcomes } = await runJobs(t, store, incrementOwnKey, (send) => {

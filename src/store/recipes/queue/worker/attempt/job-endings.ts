@@ -88,7 +88,10 @@ export class Endings {
     return mayShare ? this.#share(ending, SHARED_ATTEMPTS_MAX) : this.#sendAlone(ending);
   }
 
-  /** Like `commit`, for an attempt whose handler has returned or thrown. */
+  /**
+   * Commits the outcome of an attempt whose handler has returned or thrown. Outcomes are sent in order of arrival, one
+   * batch at a time.
+   */
   commitInOrder(ending: Ending): Promise<boolean> {
     const pending = this.#pending ?? [];
     if (this.#pending === null) void this.#sendInOrder(pending);

@@ -28,7 +28,7 @@ function choices(role, staying, jobs, timesMs = [0]) {
   });
 }
 
-test('a stall uses up an attempt if the job ran alone, and a crash in isolation also counts earlier stalls', () => {
+test("a worker's crash uses up a job's attempt if the job ran alone, and a crash suspect's earlier stalls then count too", () => {
   const charged = (progress, wasAlone) => chargedAttempts(afterStall(progress, 'w', wasAlone));
   assert.equal(charged({ attempts: 1 }, false), 0);
   assert.equal(charged({ attempts: 1 }, true), 1);
@@ -41,13 +41,13 @@ test('attempts lost to an outage do not count against a crashing job', () => {
   assert.equal(chargedAttempts(afterStall(progress, 'w', true)), 3);
 });
 
-test('a senior worker runs a crash suspect alone, unless that job has no attempts left', () => {
+test('an older worker runs a job suspected of crashing workers alone, unless that job has no attempts left', () => {
   assert.deepEqual(choices('senior', IDLE, { a: {}, s: SUSPECT, b: {} }), ['a']);
   assert.deepEqual(choices('senior', IDLE, { s: SUSPECT, b: {} }), ['s']);
   assert.deepEqual(choices('senior', IDLE, { s: { attempts: 5, stalls: 2 }, b: {} }), ['sb']);
 });
 
-test('a senior worker waits up to 30 seconds for its other jobs before starting a crash suspect', () => {
+test('an older worker waits up to 30 seconds for its running jobs before it starts a job suspected of crashing workers', () => {
   assert.deepEqual(choices('senior', running(0), { s: SUSPECT, b: {} }, [0, 29_999, 30_000]), ['', '', 's']);
 });
 
@@ -56,11 +56,11 @@ test('the time for which a crash suspect runs alone doubles with each stall', ()
   assert.deepEqual(choices('senior', running(3), { a: {} }, [59_999, 60_000]), ['', 'a']);
 });
 
-test('a junior worker leaves a crash suspect to senior workers for a minute', () => {
+test('a newer worker leaves a job suspected of crashing workers to the older workers for a minute', () => {
   assert.deepEqual(choices('junior', running(0), { s: SUSPECT, b: {} }, [0, 59_999, 60_000]), ['b', 'b', 's']);
 });
 
-test('a junior worker takes a crash suspect as a last resort only if it is idle', () => {
+test('a newer worker takes a job suspected of crashing workers as a last resort only if it is idle', () => {
   const lastResort = (staying) => {
     const rule = new Isolation({ now: () => 0 }, 5).juniorRule(staying, 100);
     chosenBy(rule, { s: SUSPECT });

@@ -164,7 +164,7 @@ test('in an outage, close() waits for at most one request timeout', () =>
     assert.ok(store.clock.now() - startMs <= 7_000);
   }));
 
-test('a partly failed requeue never leaves a single job that would look as if it had run alone', (t) => {
+test("none of a dead worker's three jobs loses its only attempt if requeuing them fails partway", (t) => {
   t.mock.property(LIMITS, 'batchBytes', 1);
   return run([], async ({ store, connect }) => {
     const [queue, dead, own] = [store.queue('q'), connect('dead'), withOwnDispatcher(connect('own'))];
