@@ -104,7 +104,7 @@ it("a program's changes to Node's defaults end with the run", async () => {
   assert.equal(await printed(path), 'false 16 2');
 });
 
-it('a patch that comes too late to be isolated causes a warning, and is undone when its program ends', async (t) => {
+it('a program that patches a Node built-in long after its start causes a warning, and the patch is undone when it ends', async (t) => {
   const warn = t.mock.method(process, 'emitWarning', () => {});
   const path = file(`import fs from 'node:fs/promises';
     for (let i = 0; i < 99; i++) await new Promise(setImmediate);

@@ -90,7 +90,7 @@ describe('the faults of a process', () => {
     return simulate({ ...only('delays', 1), withinMs: 9_000 }, ({ start }) => start('app', path));
   });
 
-  it('slow starts, slow thread-pool work and failing DNS lookups each belong to their own fault kind', async () => {
+  it('the fault kind "crashes" causes slow starts, "delays" slow thread-pool work, and "drops" failing DNS lookups', async () => {
     const source = `import { lookup } from 'node:dns/promises'; import { readFile } from 'node:fs/promises';
       if (performance.now() > 0) console.log('slow start');
       for (const [name, work] of [['read', () => readFile('${idle}')], ['hash', () => crypto.subtle.digest('SHA-1', Buffer.of(1))]]) {

@@ -23,7 +23,7 @@ function transactions(count, verbsOf) {
 }
 
 describe('the sample of overtaken calls', () => {
-  it('the sample includes a delayed commit that arrives during the only transaction that aborts', () => {
+  it('the sampled reorderings include a delayed commit that arrives during the only transaction that aborts', () => {
     const requests = transactions(12, (id) => [
       'db begin',
       'db order',
@@ -33,7 +33,7 @@ describe('the sample of overtaken calls', () => {
     assert.match(sampleOf(requests), /^commit\/\d+ after stock\/10$/m);
   });
 
-  it('the sample of overtaken calls is not used up by calls to other machines', () => {
+  it('the sampled reorderings delay a database request past other database requests, not past calls to a log server', () => {
     const logging = [...'ghijklmnop'].map((topic) => `log ${topic}`);
     const sample = sampleOf(transactions(2, () => ['db begin', 'db order', ...logging, 'db commit']));
     assert.match(sample, /^commit\/0 after order\/1$/m);

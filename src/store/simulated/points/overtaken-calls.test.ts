@@ -66,7 +66,7 @@ describe('an overtaken request', () => {
     assert.match(await verdictOf(t, ONLY_AT_THE_END, test), /^simulate: survived .*not tried: .*overtaken calls/);
   });
 
-  it('an overtaken request takes effect before the next call, even if only it needs a new connection', async (t) => {
+  it('a request delayed by two calls takes effect before the third, even if it needs a new connection and they reuse one', async (t) => {
     const keepingAlive = CLIENTS_WITHOUT_TIMEOUT['node:http and a timeout that ends nothing'];
     const test = aborting(keepingAlive, false, 'begin1 abort1 begin2 commit2');
     const faultPoints = { only: 'overtaken call 2 of app, by 2 calls' };
@@ -104,7 +104,7 @@ describe('an overtaken request', () => {
     assert.deepEqual([...results], ['abc', 'bca', 'acb', 'bac']);
   });
 
-  it('overtaken calls add at most 100 runs if only lateCalls is set, whatever the runsMax', async (t) => {
+  it('with only lateCalls set, at most 100 runs delay a request past later calls, however high runsMax is', async (t) => {
     const verdict = await verdictOf(
       t,
       { faultPoints: { lateCalls: true, runsMax: 1_000_000 } },
@@ -137,7 +137,7 @@ describe('an overtaken request', () => {
       return { verdict, runs };
     };
 
-    it('overtaken calls run last, and add at most half as many runs, unless enabled explicitly', async (t) => {
+    it('runs that delay a request past later calls come last, and add at most 50% more runs unless overtakenCalls is set', async (t) => {
       const { runs: others } = await runsOf(t, { allFaults: true, overtakenCalls: false });
       const { runs, verdict } = await runsOf(t, { allFaults: true });
       assert.deepEqual([others.length, runs.length, runs.slice(0, others.length)], [31, 46, others]);

@@ -171,7 +171,7 @@ describe('a pause at a fault point', () => {
     );
   });
 
-  it('the verdict does not say "all" if a lease is too long for a pause to expire', async (t) => {
+  it('the verdict says that no injected pause outlasts a lease of more than an hour, if the program has one', async (t) => {
     const verdict = await verdictOf(t, { faultPoints: { pauses: true, runsMax: 1 } }, ({ run }) =>
       run('app', (store) => store.lease(86_400).then((lease) => store.put('k', '', { lease }))),
     );

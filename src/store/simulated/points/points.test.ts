@@ -224,7 +224,7 @@ describe('the option faultPoints', () => {
     );
   });
 
-  it('the verdict does not say "all" if a call or reply came after faultsUntilMs', async (t) => {
+  it('the verdict reports calls and replies that got no fault because they came after faultsUntilMs', async (t) => {
     const options = { faultPoints: { lostCalls: true } };
     const lateCall = await verdictOf(t, options, async ({ run }) => {
       serve();

@@ -80,7 +80,7 @@ for (const [name, members, opening] of [
       });
     }
 
-    it("a worker's stream has no fault point that precedes a claim's commit", async (t) => {
+    it('a worker\'s job claim has no "crash before", "pause before", "lost" or "late" fault point', async (t) => {
       for (const fault of ['crash before', 'pause before', 'lost', 'late'])
         assert.match(await reportOf(t, `${fault} call 3 of app`), /this run has no fault point/);
     });
