@@ -188,7 +188,7 @@ describe('snapshot catch-up', () => {
     assert.ok(received.length < 500, `${received.length} rows for 300`);
   });
 
-  test('a member that loads a snapshot in steps votes, serves no reads, and survives a crash', () => {
+  test('while it loads a received snapshot, a member still votes but serves no reads, and it recovers from a crash', () => {
     class Slow extends CatchUp {
       protected override setTimer(timer: ReplicaTimer, minMs: number, maxMs?: number): void {
         super.setTimer(timer, timer === 'execute' ? 10 : minMs, maxMs);

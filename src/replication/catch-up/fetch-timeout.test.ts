@@ -23,7 +23,7 @@ test('the timeout that grew during an outage shrinks once heartbeats arrive agai
   assert.equal(timeout.lengthMs(DEFAULT_TIMING), 1_000);
 });
 
-test('a response that a pause has delayed does not prolong the timeout for every later loss', () => {
+test('a fetch timeout inflated by one slow response shrinks again once it expires on an idle link', () => {
   const timeout = new FetchTimeout();
   timeout.onRequest(0);
   timeout.onPage(2_500, DEFAULT_TIMING);

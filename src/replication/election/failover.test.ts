@@ -259,7 +259,7 @@ describe('a new leader that waits for earlier leader leases to expire', () => {
   });
 });
 
-test('a restarted acceptor reports the longest lease only until a later leader has waited it out', () => {
+test("a restarted acceptor assumes it granted a maximum-length lease, until a later leader's heartbeat rules that out", () => {
   const group = leased();
   const leftMs = (node: string) => (group.replica(node).acceptor.grant?.untilMs ?? 0) - group.nowMs;
   group.elect('c', 'bc');
@@ -305,7 +305,7 @@ describe('a restarted sole voter', () => {
   });
 
   for (const type of ['remove', 'demote'] as const) {
-    test(`a sole voter waits at every start while a former leader holds a lease after its own '${type}'`, () => {
+    test(`a sole voter waits at every restart for the lease of a former leader that applied '${type}' to itself`, () => {
       const group = new HandGroup('ab');
       group.begin('b');
       change(group, 'b', { type, node: 'b' });
@@ -316,7 +316,7 @@ describe('a restarted sole voter', () => {
     });
   }
 
-  test('a sole voter whose shard was moved by a placement plan counts as having had peers', () => {
+  test('the sole voter of a shard that was ever moved is not assumed to have always been alone', () => {
     assert.equal(hasOnlyEverHad({ ...membershipOf(['a']), plan: 1 }, 'a'), false);
   });
 });
@@ -341,7 +341,7 @@ describe('a leader that waives its lease', () => {
     assert.equal(readsStale(group), false);
   });
 
-  test('a leader that waives its lease waits out an earlier lease, which also binds its successor', () => {
+  test("a leader that waives its lease still waits for an earlier leader's lease to expire, as does the next leader", () => {
     const group = leased(waiving('bc'));
     failOver(group);
     assert.ok(group.replica('c').leader.term.isWaiting);
@@ -363,7 +363,7 @@ describe('a leader that waives its lease', () => {
   });
 });
 
-test('a leader of an older version gets a one-second lease, during which older candidates get no promise', () => {
+test("an older version's heartbeat, which names no lease length, blocks promises to other candidates for one second", () => {
   const group = new HandGroup('abc');
   const ballot = { round: 1, node: 'a' };
   group.give('b', { type: 'heartbeat', ballot, beat: 1, sentAtMs: 0, chosen: 0, isFull: false });

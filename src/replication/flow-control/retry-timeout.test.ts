@@ -18,7 +18,7 @@ test('the timeout follows the measured time, with retryMs as its floor', () => {
   assert.deepEqual([fast.lengthMs(LARGE), slow.lengthMs(LARGE), slow.lengthMs(SMALL)], [250, 3_000, 400]);
 });
 
-test('a resent request gives no sample, and later requests inherit its backoff until there is one', () => {
+test("a resent request's round trip is not measured, and the timeout stays backed off until another request's is", () => {
   const timeout = new RetryTimeout(250);
   const request = sent(SMALL);
   timeout.onTimeout(request);
@@ -43,7 +43,7 @@ test('the reply to a large request restarts the timers of later requests, and no
   assert.equal(timeout.isOverdue(sent(LARGE, 20), 2_500), false);
 });
 
-test("a request's backoff is capped according to its size only after a later message overtakes it", () => {
+test('a backed-off request becomes overdue sooner once a later message has overtaken it', () => {
   const timeout = new RetryTimeout(250);
   const request = { ...sent(20_000), doublings: 4 };
   assert.deepEqual(

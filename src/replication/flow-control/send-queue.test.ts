@@ -65,7 +65,7 @@ test('one slow reply to a large write does not widen the window of small ones', 
   assert.equal(sent.length, 32);
 });
 
-test('the response time follows reads whose replies are all large and slow', () => {
+test('if all read replies are large and slow, the expected response time equals their latency', () => {
   const queue = new SendQueue();
   for (const nowMs of every(2_500, 10))
     queue.onReply(queue.add(request(nowMs, 'read', SMALL, nowMs), nowMs), LARGE, nowMs + 2_500);
@@ -141,7 +141,7 @@ test("a client's held writes keep their order, whatever their sizes and timeouts
   }
 });
 
-test("an exempt request is not held, unless it would overtake its client's writes", () => {
+test("a request exempt from flow control bypasses a full send window, unless it would overtake its client's queued writes", () => {
   for (const access of ['write', 'read'] as const) {
     const { add } = fillWindow(access);
     assert.notEqual(add(300).heldAs, null);
@@ -194,7 +194,7 @@ test('a timeout after a fast reply raises the expected response time only partly
   assert.equal(expectedAfterGivingUp(answeredAfter(5), 5_000, 3_000), 500);
 });
 
-test('a timeout after a slow reply raises the expected response time to its full wait', () => {
+test('a timeout after a slow reply raises the expected response time to the whole time that the request waited', () => {
   assert.equal(expectedAfterGivingUp(answeredAfter(4_000), 5_000, 3_000), 3_000);
 });
 
@@ -203,7 +203,7 @@ test('a timeout a minute after a slow reply raises the expected response time on
   assert(expectedAfterGivingUp(queue, 65_000, 3_000) <= 1_000);
 });
 
-test('a timeout after a late reply raises the expected response time more than the previous timeout', () => {
+test('a late reply to a timed-out write lets the next timeout raise the expected response time further', () => {
   const queue = answeredAfter(5);
   expectedAfterGivingUp(queue, 10, 900);
   queue.onLateWriteReply(1_000);

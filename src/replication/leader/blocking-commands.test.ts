@@ -61,7 +61,7 @@ test('a leader that dies during a long command is replaced within five seconds, 
   assert.ok(group.others(leader).some((node) => group.replica(node).isLeader));
 });
 
-test("the leader's announced busy period ends at the command's estimated duration", () => {
+test("once a long command's estimated duration has passed, followers replace a frozen leader within a second", () => {
   const { group, leader } = afterLargeProposal('abc', 3_000);
   group.run(3_000);
   group.sim.pause(leader);
@@ -129,7 +129,7 @@ test('time spent blocked on one command does not shorten the busy period announc
   assert.ok(term.contact.busyMs(term.beatAtMs) > 3_900);
 });
 
-test('stalls of a leader that receives no responses do not extend its announced busy period', () => {
+test('a leader that receives no responses does not keep postponing elections by stalling on large commands', () => {
   const { group, leader } = afterLargeProposal('abc', 60_000);
   const { term } = group.replica(leader).leader;
   group.run(100);

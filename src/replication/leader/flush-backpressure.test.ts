@@ -61,7 +61,7 @@ function submit(group: HandGroup, count: number, bytes = 1): string[] {
   return bodies;
 }
 
-test('on every replica, execution waits for a flush to begin when writes outrun state saving', () => {
+test('a flush starts on every replica even if new commands keep arriving while the state machine saves its state', () => {
   const group = new HandGroup('abc', { flushBytes: 8_000, batchBytesMax: 1 }, Replica, CostlyJournal);
   group.begin('a');
   const bodies = submit(group, 40);
@@ -100,7 +100,7 @@ test('a costly batch runs in steps, and a flush that is due meanwhile follows it
   assert.equal(group.replica('a').learner.flushing, true);
 });
 
-test('the state machine is told when its own commands would wait behind a costly batch', (t) => {
+test('the state machine is told that the replica is busy while a slow batch of commands is executing', (t) => {
   const group = new HandGroup('abc', {}, Replica, CostlyJournal);
   group.begin('a');
   const due = t.mock.method(group.replica('a').learner.machine, 'due');
@@ -178,7 +178,7 @@ test('when all flushes stall, the leader holds commands back before its follower
   assertOwnCommandIsExecuted(t, group);
 });
 
-test('on an almost full disk, commands wait once the next flush reaches its size limit, unless space is low', () => {
+test('commands wait once the next flush would exceed its disk space budget, but not after the disk is declared low on space', () => {
   const group = new HandGroup('abc');
   group.begin('a');
   const room = { type: 'room', isShort: false, flushBytesMax: 1_500 } as const;

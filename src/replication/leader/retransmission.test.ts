@@ -61,7 +61,7 @@ test('a new leader does not log a retry of a large command that it has recovered
   assert.equal(group.replica('c').leader.term.queueBytes, 0);
 });
 
-test("a candidate requests a large page of votes again only when a probe's reply has overtaken it", () => {
+test('a candidate requests a large phase 1 reply again only after a later, small reply shows that it was lost', () => {
   const group = new HandGroup('abc');
   const isPage = ({ message }) => message.type === 'promised' && message.votes.length > 0;
   const isPromise = ({ message }) => message.type === 'promised';

@@ -40,7 +40,7 @@ function assertValidPairs(membership: Membership): void {
   }
 }
 
-test('predecessor-successor pairs stay valid through any sequence of membership changes', async () => {
+test('after any membership changes, a standby replacement has no vote, and at most one is taking over from each member', async () => {
   const property = fc.property(fc.array(anyChange, { maxLength: 80, size: 'max' }), (changes) => {
     let membership = membershipOf(['a', 'b']);
     for (const change of changes) {
@@ -67,7 +67,7 @@ function assertStoredAs(membership: Membership, hex: string): void {
   assert.deepEqual(membershipV4.load(stored), membership);
 }
 
-test('a membership without successors or instances encodes to the same bytes as in 0.5', () => {
+test('a membership that uses neither the successors nor the instances field encodes to the same bytes as in 0.5', () => {
   assertStoredAs(
     UNPAIRED,
     'b707636c75737465728006766f74657273a18161086c6561726e657273a181620771756f72756d73c109616464726573736573cb' +

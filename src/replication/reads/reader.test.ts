@@ -52,7 +52,7 @@ test('a follower requests the index of a read before it forwards a later write',
   assert(requests < 10, `reads between writes must still be batched, but sent ${requests} requests`);
 });
 
-test('a follower that has started millions of times does not take an earlier read index for a later read', () => {
+test("even after millions of restarts, a follower does not use one read's delayed read index for a later read", () => {
   class OftenStarted extends Replica {
     constructor(options) {
       super({ ...options, life: options.life + 2 ** 21 });
@@ -132,7 +132,7 @@ function answersAtOnce(group: HandGroup, fields: object = { promised: group.repl
   return group.take(({ message }) => message.type === 'readIndexReply').length > 0;
 }
 
-test("a follower's promise replaces the heartbeat round only for its ballot, in a stable group of three", () => {
+test("a follower's read index request needs no heartbeat round if it promised the leader's ballot, in a stable group of three", () => {
   const [three, five] = [new HandGroup('abc'), new HandGroup('abcde')];
   for (const group of [three, five]) group.begin('a');
   assert.equal(answersAtOnce(three), true);
@@ -143,7 +143,7 @@ test("a follower's promise replaces the heartbeat round only for its ballot, in 
   assert.equal(answersAtOnce(three), false, 'a membership change is pending');
 });
 
-test("a forwarded query is confirmed by its follower's promise, unless that is for a later leader", () => {
+test('a query forwarded by a follower needs no heartbeat round, unless that follower has promised a later ballot', () => {
   const isAnsweredWithoutHeartbeat = (promised?: Ballot): boolean => {
     const group = new HandGroup('abc');
     group.begin('a');

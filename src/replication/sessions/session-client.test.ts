@@ -115,7 +115,7 @@ test('a read refused as overloaded is retried while most of its timeout is left'
   assert.deepEqual([give(refusal, 1), retry(100), give(refusal, 3_500)], [[], ['send'], ['output']]);
 });
 
-test('the wait for an election does not delay later retries', () => {
+test('replies that were delayed by an election do not lengthen the retry timeout of later reads', () => {
   const { give, read, retry } = startReader();
   const ids = [1, 2, 3, 4];
   for (const id of ids) read(id, 0);
@@ -142,7 +142,7 @@ test('restartTimeouts resets the full timeout, but only for calls exempt from fl
   assert.deepEqual([1_000, 1_899, 1_900].map(failedAt), [[0], [], [1]]);
 });
 
-test("a router's refusal of a cancelled write counts as a late reply, once a reply has shown a slow path", () => {
+test('an "overloaded" refusal of a cancelled write raises the measured reply time only if an earlier reply was slow too', () => {
   const client = new SessionClient({ node: 'client', life: 1, replica: REPLICA, retryMs: 100, isRouted: true });
   client.session = { type: 'open', session: 7 };
   const give = (message: SessionClientMessage, now: number) =>
