@@ -19,7 +19,7 @@ test('a users record encodes to its golden bytes', () => {
   );
 });
 
-test('a refusal record encodes to its golden bytes', () => {
+test('the record that a stale copy was refused access to the backup encodes to its golden bytes', () => {
   const stored = encodeStored(refusalV1, { chainId: 'c1', segment: 7 });
   assert.equal(Buffer.from(stored).toString('base64'), 'sgdjaGFpbklkgmMxB3NlZ21lbnQH');
 });
@@ -32,7 +32,7 @@ test('a retention record encodes to its golden bytes', () => {
   );
 });
 
-test('a segment with a clock encodes to its golden bytes, with a version that 0.10 refuses', () => {
+test("a segment encodes to its golden bytes: as version 2 if it records the store's clock, and as version 1 otherwise", () => {
   const fingerprints = [{ revision: 3, digest: 'd1', digestWithoutLeases: 'd2' }];
   const reached = { revision: 3, completeAtMs: 5, fingerprints };
   const encode = (clock) => {

@@ -49,7 +49,7 @@ describe('the search for missing segments', () => {
     return { list, upload, look, lose: (number) => destination.objects.delete(folder.segmentPath(number)) };
   }
 
-  test('the search lists once a minute, twice at a new folder, and not at all without uploads', async (t) => {
+  test('the search for missing segments makes one list request a minute, two at a folder boundary, and none without uploads', async (t) => {
     const { upload, look } = setUp(t, 2_879);
     for (const listings of [1, 1, 2, 1]) {
       upload(60);
@@ -138,7 +138,7 @@ describe('an uploader', () => {
     assert.match(uploader.warnings.join(), /^backupFailing: chain-000001\/full\/\S+ in memory is missing/);
   });
 
-  test('an uploader starts a new chain if the last segments are lost but a full backup in their range survives', async (t) => {
+  test('an uploader starts a new chain if the last segments are lost but a full backup taken among them survives', async (t) => {
     const { member, destination, clock, uploader, chain, upload, hasFullBackups } = await setUp(t);
     await upload();
     const kept = await chain.folder.lastSegment();

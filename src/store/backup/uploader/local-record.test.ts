@@ -46,7 +46,7 @@ for (const shared of [false, true]) {
   });
 }
 
-test('a record with the file name of 0.9 is neither used nor changed', async (t) => {
+test('a backup.json left in the data directory by version 0.9 is neither used nor changed', async (t) => {
   const [directory, to] = [directoryWith(t, {}), newPath()];
   await putAndClose(directory, { backup: { to } });
   const record = JSON.parse(describeFile(directory, RECORD).text);

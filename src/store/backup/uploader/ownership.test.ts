@@ -68,7 +68,7 @@ for (const [name, keys] of [
   });
 }
 
-test('a running store forks a new chain if a copy continues its chain, and each then uses its own', async (t) => {
+test('if a copy of a running store appends to its backup chain, the original forks a new chain, and each keeps to its own', async (t) => {
   const { destination, clock, storeWith } = setUp(t);
   const [original, copy] = [await storeWith(1n, 'a'), await storeWith(1n, 'a')];
   const running = original.follow({ keepMs: HOUR_MS });
@@ -255,7 +255,7 @@ for (const [what, hinder] of Object.entries({
   });
 }
 
-test('a full backup that has lost a part is taken again, and justifies no pruning', async (t) => {
+test('if a full backup has lost a part, a new one is taken and the older full backup is not pruned', async (t) => {
   const { destination, clock, storeWith, paths } = setUp(t);
   const { follow } = await storeWith(1n, 'a');
   await follow().close();
@@ -295,7 +295,7 @@ test('a refused copy stays refused once its history is compacted, until a takeov
 });
 
 for (const method of ['list', 'create']) {
-  test(`one failed ${method} does not let an unrecognized copy prune before its first full backup`, async (t) => {
+  test(`a copy of the store prunes nothing before it uploads its own full backup, even after one failed ${method} request`, async (t) => {
     const { destination, clock, storeWith } = setUp(t);
     const [original, copy] = [await storeWith(1n, 'a'), await storeWith(1n, 'x', 'y')];
     await call(copy.member, compact(3));
@@ -317,7 +317,7 @@ for (const method of ['list', 'create']) {
   });
 }
 
-test('an unrecognized copy prunes nothing from a chain that is still being written', async (t) => {
+test('a copy of the store that started its own chain prunes nothing from the chain that the original still writes', async (t) => {
   const { clock, storeWith, paths } = setUp(t);
   const [original, copy] = [await storeWith(1n, 'a'), await storeWith(1n, 'x', 'y')];
   await call(copy.member, compact(3));

@@ -69,7 +69,7 @@ test('a stale copy stays refused after a compaction and any restarts, and writes
   assert.partialDeepStrictEqual(latest.moment, { chain: 1, revision: 3 });
 });
 
-test('a takeover clears a recorded refusal, and records no new one', async (t) => {
+test('a refused copy of the store may upload after it takes over the backup, and a takeover writes no refusal record', async (t) => {
   const { destination, original, copy, causes, refusals } = await withCopy(t);
   await assertRefused(copy, LACKS_CHANGES);
   await outrunBackup(copy);

@@ -309,7 +309,7 @@ test('a chain that ends at the empty store continues if the first writes are not
   await assertChainEquals(await chain(), member);
 });
 
-test('after a restart, the lag counts from the last report while the destination is down', async (t) => {
+test('if the uploader restarts while the destination is down, its lag still counts from when it first fell behind', async (t) => {
   const { member, destination, clock, follow } = await setUp(t);
   let report = null;
   const restart = () => follow({ earlier: report, onReport: (next) => (report = next) });

@@ -80,7 +80,7 @@ test('lost trailing segments are detected if a full backup is newer than the rem
   await assert.rejects(find(destination), new RegExp(`${folder.segmentPath(10)} in memory is missing`));
 });
 
-test("a takeover that has uploaded nothing does not reduce the backup's age", async () => {
+test('a store that takes over the backup but uploads nothing leaves the latest restore point unchanged, with a warning', async () => {
   const { destination } = await twoBackups();
   const before = await find(destination);
   await takeOver(destination, 'b2', signal, { revision: 99, completeAtMs: Date.now(), fingerprints: [] });
@@ -89,7 +89,7 @@ test("a takeover that has uploaded nothing does not reduce the backup's age", as
   assert.match(warnings.join(), /store b2 .* has uploaded nothing yet/);
 });
 
-test('the check fails for a new chain without a full backup, and for a fork unless its chain is named', async () => {
+test('finding the latest restore point fails if the newest chain has no full backup, or after a fork if no chain is named', async () => {
   const { destination, writer } = await twoBackups();
   const fork = await ChainWriter.start(destination, { cause: 'fork', startedAtMs: writer.nowMs });
   await fork.follow({ other: '' });

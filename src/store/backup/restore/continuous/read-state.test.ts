@@ -157,7 +157,7 @@ test('each object is downloaded once, and failed reads are retried', async () =>
 });
 
 describe('restoring by time', () => {
-  test('a time outside the backup is refused, except in the first five seconds after it', async () => {
+  test('a restore is refused for a time before the first full backup, or more than five seconds after the backup ends', async () => {
     const { destination } = await twoBackups();
     assert.deepEqual(await refusal(destination, atSecond(-0.001), /no complete full backup is that old/), { later: 1 });
     assert.equal((await restore(destination, atSecond(12))).moment.revision, 8);
@@ -267,7 +267,7 @@ describe('damage', () => {
     }
   });
 
-  test('a full backup that is unfinished or lacks its manifest is skipped if its users record is unchanged', async () => {
+  test('a restore skips a full backup that lacks its manifest only if its record of users shows that they have not changed', async () => {
     const { destination, folder, second } = await twoBackups();
     destination.objects.delete(folder.manifestPath(second.backup));
     assert.partialDeepStrictEqual(await restore(destination, LATEST), { values: { n: '8' }, warnings: '' });
@@ -327,7 +327,7 @@ describe('several chains', () => {
     return writer;
   }
 
-  test('a newer chain is never skipped, and the time between two chains is a gap', async () => {
+  test('a restore does not fall back from an incomplete newest chain, and refuses a point between two chains', async () => {
     const { destination } = await twoBackups();
     const writer = await nextChain(destination, 60, { cause: 'gap', revision: 19 });
     assert.deepEqual(await refusal(destination, LATEST, /chain 2, the newest, has no complete full/), { earlier: 8 });

@@ -115,7 +115,7 @@ describe('an object whose reads keep failing', () => {
     bucket.assertTook(10, 12);
   });
 
-  test('an unreadable newest full backup falls back to an older one after 90 s, if older users are accepted', async () => {
+  test('if the newest full backup is unreadable for 90 s, a restore uses an older one, provided outdated users and roles are accepted', async () => {
     const { bucket, writer, manifests, parts } = await chainOf(2);
     for (const bad of [manifests[1], parts[1]]) {
       bucket.refuse((path) => path === bad);
@@ -127,7 +127,7 @@ describe('an object whose reads keep failing', () => {
     }
   });
 
-  test('an unreadable manifest is not skipped if it may have newer users for the revision in --at', async () => {
+  test('a restore to a revision is refused if an unreadable manifest may hold newer users, unless outdated users are accepted', async () => {
     const { bucket, writer, folder, backups, manifests } = await chainOf(3);
     bucket.refuse((path) => path === manifests[1]);
     assert.deepEqual((await bucket.restoreOlderUsers(atRevision(backups[1].revision))).roles, ['r0']);
@@ -218,7 +218,7 @@ describe('a short outage does not make a restore fall back to older data', () =>
     }
   });
 
-  test('a short outage of the newer of two manifests with the same first segment causes no fallback', async () => {
+  test('of two full backups begun at the same segment, a restore uses the newer even if its manifest is briefly unreadable', async () => {
     const { bucket, writer, folder, backups } = await chainOf(2);
     // Two uploaders have begun a full backup at the same segment.
     const [older, newer] = backups;
@@ -459,7 +459,7 @@ describe('damage never determines which chain is restored', () => {
     }
   });
 
-  test("only a chain's first segment reveals whether it began from a rolled-back store", async () => {
+  test('after a chain loses its last segments, --chain is required if the next chain began from a rollback or its first segment is unreadable', async () => {
     for (const isRolledBack of [false, true]) {
       const { bucket, next } = await afterLostEnd(isRolledBack);
       await next.follow({ a: '' }, { b: '' });
@@ -479,7 +479,7 @@ describe('damage never determines which chain is restored', () => {
     }
   });
 
-  test('a chain without manifests still requires --chain if it may belong to a copy or the original store', async () => {
+  test('a restore requires --chain if a parallel chain may cover the requested point, even if that chain has lost its manifests', async () => {
     for (const chains of [await twoChains('fork'), await twoChains('gap', { goesOn: true })]) {
       const { bucket, manifests } = chains;
       for (const path of manifests) bucket.destination.objects.delete(path);
@@ -496,7 +496,7 @@ describe('damage never determines which chain is restored', () => {
     }
   });
 
-  test('a fork with an unfinished first full backup is a candidate only from the revision at which it began', async () => {
+  test('a forked chain without a complete full backup blocks restores from its starting revision on, but not earlier ones', async () => {
     const { bucket } = await chainOf(2);
     const start = { cause: 'fork', startedAtMs: START_MS + 10_000, revision: 5 };
     await (await ChainWriter.start(bucket.destination, start)).follow({ a: '' }, { b: '' });
@@ -504,7 +504,7 @@ describe('damage never determines which chain is restored', () => {
     await assert.rejects(bucket.restore(atRevision(5)), /chain 2 in memory has changes, but no manifest/);
   });
 
-  test("an unfinished chain that overlaps the next in time, as with a wrong clock, is treated as a copy's", async () => {
+  test('a restore requires --chain if a chain that never finished a full backup overlaps the next chain in time', async () => {
     const { bucket, writer } = await chainOf(0);
     await writer.follow({ a: '' });
     const next = await ChainWriter.start(bucket.destination, { cause: 'gap', startedAtMs: START_MS - 30_000 });
@@ -519,7 +519,7 @@ describe('damage never determines which chain is restored', () => {
     }
   });
 
-  test("an expired chain that outlasted a copy's chain still requires --chain after the copy starts another", async () => {
+  test('a restore requires --chain if a partly deleted chain overlapped the second chain in time, even after a third has begun', async () => {
     const { bucket, folder, manifests, next } = await twoChains('gap', { goesOn: true });
     await (await ChainWriter.start(bucket.destination, { cause: 'gap', startedAtMs: START_MS + 600_000 })).backUp();
     for (const path of [folder.startPath, ...manifests]) bucket.destination.objects.delete(path);
@@ -540,7 +540,7 @@ describe('damage never determines which chain is restored', () => {
     await assert.rejects(bucket.restore(atRevision(7)), /--list.* --chain/);
   });
 
-  test('a chain without its start object is treated as a possible fork if an earlier chain is restorable', async () => {
+  test('a restore requires --chain if a chain between two intact chains has lost its start object, as it may be a fork', async () => {
     const { bucket, next } = await twoChains('fork');
     await (await ChainWriter.start(bucket.destination, { cause: 'gap', startedAtMs: START_MS + 60_000 })).backUp();
     bucket.destination.objects.delete(next.chain.folder.startPath);

@@ -22,7 +22,7 @@ async function stop({ running }) {
 }
 
 describe('a salvage of damaged rows', { concurrency: true }, () => {
-  test('a salvage lists keys whose latest version or deletion is lost, or all keys if the index cannot identify them', async (t) => {
+  test('a salvage reports keys as uncertain if their latest version or tombstone is damaged, and all keys if the index is damaged too', async (t) => {
     await using cluster = await startWithKeys(false);
     await using store = connect(cluster.first.address, LONG_TIMEOUT);
     await store.put('deleted', '');
@@ -38,7 +38,7 @@ describe('a salvage of damaged rows', { concurrency: true }, () => {
     assert.deepEqual(await salvaged(t, directory), { values, uncertain: ['a', 'b', 'deleted'] });
   });
 
-  test('a salvage keeps and lists the keys of a shard with damaged bounds, and reports a damaged log position', async (t) => {
+  test("a salvage keeps a shard's keys as uncertain if its key range is unreadable, and fails if the last executed slot is unreadable", async (t) => {
     await using cluster = await startWithKeys(true);
     const [, { learner }] = replicasOf(cluster.first).find(([, { machine }]) => machine.shard?.to === 'm');
     const applied = cluster.running[2].member.core.learner.membership.cluster;
