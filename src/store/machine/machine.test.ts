@@ -312,7 +312,7 @@ test('no step of building a response visits more than 64 index leaves, in any so
   }
 });
 
-test('a response whose history is compacted becomes answerGone, with the revision of its execution', () => {
+test("rebuilding a write's response after its history is compacted gives answerGone, with the write's revision", () => {
   const machine = machineAfter(set('a', '1'), set('a', '2'));
   const command = StoreRequest.encode(set('a', '3', { previous: true }));
   const outcome = apply(machine, command);

@@ -103,7 +103,7 @@ test('below format 12, no lease id is reserved for key TTLs', () => {
   assert.deepEqual(store.keys, []);
 });
 
-test('an existing lease with a reserved id stays a lease at format 12, and delays enabling deadlines', () => {
+test('a lease whose id is in the range reserved for key TTLs survives the upgrade to format 12, and key TTLs work once it expires', () => {
   const store = new Leader({ format: 11 });
   const id = deadlineIdAfter(1_000);
   store.run(grant(id));
@@ -126,7 +126,7 @@ test('a lease granted with a reserved id while enableDeadlines is in flight stay
   assert.equal(store.ask(timeToLive(CLOCK_ID)).clock, null);
 });
 
-test('a leader with avoidsDeadlines grants reserved lease ids at format 12', () => {
+test('with avoidsDeadlines, leases can be granted with the ids that format 12 otherwise reserves for key TTLs', () => {
   const store = new Leader({ avoidsDeadlines: true });
   for (const id of [deadlineIdAfter(0), ttlId(5), CLOCK_ID]) assert.equal(store.run(grant(id)).type, 'leaseGrant');
 });
@@ -142,7 +142,7 @@ test("a query for the store's clock waits until key deadlines are enabled", () =
   assert.deepEqual(store.ask(timeToLive(CLOCK_ID)).clock, { timeMs: 700, takesTtls: true, isUsed: false });
 });
 
-test('a deadline id cannot be granted, renewed or revoked like a lease', () => {
+test("the lease id that represents a key's TTL cannot be granted, renewed or revoked", () => {
   const store = new Leader();
   store.run(expiring('a', 5_000));
   const id = store.leaseOf('a');
@@ -156,7 +156,7 @@ test('a deadline id cannot be granted, renewed or revoked like a lease', () => {
   assert.equal(store.run(LeaseRevokeRequest.of({ id })).code, 'leaseNotFound');
 });
 
-test('a deadline reports its remaining TTL, and exists until its keys are deleted', () => {
+test("the lease id that represents a key's TTL reports the remaining time, and exists until its keys are deleted", () => {
   const store = new Leader();
   store.run(expiring('a', 60_000));
   const id = store.leaseOf('a');
@@ -215,7 +215,7 @@ test('key expiry keeps up with any rate of writes', () => {
   assert.deepEqual(store.keys, []);
 });
 
-test("no further expiry is proposed until the previous slot's last batch has started executing", () => {
+test('the leader proposes more key expiry commands only once those that it last proposed have been applied', () => {
   const store = new Leader({ limits: { keysPerStep: 1 } });
   for (const key of 'abcdefgh') store.run(expiring(key, 100));
   store.executeDue();

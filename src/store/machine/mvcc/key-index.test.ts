@@ -104,7 +104,7 @@ function reopened(indexCacheNodes: number) {
   return { storage, keys, index: new KeyIndex(storage, saved(first), { ...DEFAULT_STORE_LIMITS, indexCacheNodes }) };
 }
 
-test('single-key reads let the cache hold several times as many leaves, and it stays bounded', () => {
+test("leaves loaded by single-key reads are cached beyond the cache's node limit, but not without bound", () => {
   const [roomy, small] = [20, 6].map((nodes) => {
     const { storage, keys, index } = reopened(nodes);
     for (const key of keys) index.find(key, 1);

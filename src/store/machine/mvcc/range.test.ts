@@ -168,7 +168,7 @@ test('reads inside a transaction see its earlier writes, and read each written r
   assert.equal(spans.flatMap(([from, to]) => [...store.versions.storage.entries(from, to)]).length, keys.length - 1);
 });
 
-test("a queue worker's range omits other workers' jobs, except jobs whose id is not ASCII", () => {
+test('a range with workerIndex returns only the jobs assigned to that queue worker, plus all jobs with non-ASCII ids', () => {
   const store = new StoreMachine(new MemoryStorage());
   const ids = ['a', 'b', 'c', 'd/e', 'f/', 'é', '😀', 'g', 'h', 'i'];
   const prefix = 'queue/q/waiting/';

@@ -10,7 +10,7 @@ import { Transaction } from './transaction.ts';
 const wholeRanges = (count: number) => ({ spans: Array(count).fill(ALL_KEYS), valueCompares: 0 });
 const groupOf = (size: number) => ({ index: { size, count: () => size } });
 
-test('compares may cover each key of a large group 16 times, or 4,000,000 keys in a small group', () => {
+test("a request's compares may cover 16 times the number of stored keys, or 4,000,000 keys if that is more", () => {
   assert.equal(exceedsCompareLimit(wholeRanges(16), groupOf(10_000_000)), false);
   assert.equal(exceedsCompareLimit(wholeRanges(17), groupOf(10_000_000)), true);
   assert.equal(exceedsCompareLimit(wholeRanges(200), groupOf(20_000)), false);
@@ -115,12 +115,12 @@ test('the limit check reads no data for ordinary writes', () => {
   assert.equal(mayExceedCompareLimit([...ordinary, ...times(16, compare.version({ prefix: '' }).equals(1))]), false);
 });
 
-test('the list of compared ranges has those of value compares first', () => {
+test('comparedBy lists the ranges of value compares before those of other compares', () => {
   const compared = comparedBy([compare.version('a').equals(1), ofValue('b')]);
   assert.partialDeepStrictEqual(compared, { spans: [{ from: 'b' }, { from: 'a' }], valueCompares: 1 });
 });
 
-test('a logged write above the limit executes in an unchanged number of steps, and reads each large value once', (t) => {
+test('a write that is already in the log executes although it exceeds the compare limit, and reads each large value once', (t) => {
   const { machine, refuses } = storeOf([['a', 'b'], MIB]);
   const compares = times(8_000, ofValue('a'), ofValue({ prefix: 'b' }));
   assert.equal(refuses(compares), true);
