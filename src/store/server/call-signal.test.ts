@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { onAbort } from '../api/calls/abort.ts';
 import { CallSignal } from './call-signal.ts';
 
-test('aborting calls each listener once, except those removed before their turn', () => {
+test('aborting calls each listener once, but not a listener that an earlier listener has removed', () => {
   const signal = new CallSignal();
   const called: string[] = [];
   onAbort(signal, () => {

@@ -51,7 +51,7 @@ describe('damaged rows', { concurrency: 3 }, () => {
     });
   }
 
-  test('gets and watches of a shard wait for the repair', async (t) => {
+  test('gets and watches in a sharded store return correct values although each member has damaged rows', async (t) => {
     await using cluster = await startWithKeys(true);
     const invalidations = countInvalidations(t, cluster);
     await using store = connect(cluster.first.address, LONG_TIMEOUT);
@@ -102,7 +102,7 @@ describe('damaged rows', { concurrency: 3 }, () => {
     });
   }
 
-  test('a row is not repaired from a quarantined peer, and other keys are still served', async (t) => {
+  test('a damaged row is not repaired from a quarantined peer, and the damaged member still accepts writes', async (t) => {
     await using cluster = await startWithKeys(false);
     const [a, , c] = cluster.running;
     const invalidations = countInvalidations(t, cluster);
@@ -151,7 +151,7 @@ describe('damaged rows', { concurrency: 3 }, () => {
     assert.equal(invalidations(), 0);
   });
 
-  test('reads repair a damaged storage key, and a snapshot restores a row that is missing entirely', async (t) => {
+  test('a read triggers the repair of a row whose storage key is damaged, or that is missing entirely', async (t) => {
     await using cluster = await startWithKeys(false);
     const invalidations = countInvalidations(t, cluster);
     await cluster.assertServes(); // the index's summary repeats the key of the last row
@@ -166,7 +166,7 @@ describe('damaged rows', { concurrency: 3 }, () => {
     await read(cluster.first);
   });
 
-  test('a late damage report or snapshot offer starts no transfer, and a damaged last row hides no newer row', async (t) => {
+  test('reporting an already repaired row, or offering an unneeded snapshot, starts no snapshot transfer', async (t) => {
     await using cluster = await startWithKeys(false);
     const { core, node } = cluster.first.member;
     await damage(cluster.directoryOf('a'), 'value-of-c');
@@ -183,7 +183,7 @@ describe('damaged rows', { concurrency: 3 }, () => {
     assert.equal(transfers.callCount(), 0);
   });
 
-  test('the only valid member sends snapshots despite a damaged row that the receivers hold', async (t) => {
+  test('two members recover by snapshot from the third, although the third has a damaged row that they hold intact', async (t) => {
     await using cluster = await startWithKeys(false);
     await damage(cluster.directoryOf('c'), 'value-of-b');
     const invalidations = countInvalidations(t, cluster);
@@ -194,7 +194,7 @@ describe('damaged rows', { concurrency: 3 }, () => {
     await cluster.assertServes();
   });
 
-  test('members with damaged rows send a snapshot to one whose state is invalid', async () => {
+  test('a member recovers by snapshot although each of its peers has a different damaged row', async () => {
     await using cluster = await startWithKeys(false);
     for (const name of NAMES) await damage(cluster.directoryOf(name), `old-of-${name}`);
     cluster.first.member.node.deliver(REPLICA, { type: 'damaged', row: rowKey(2, 0) });

@@ -26,7 +26,7 @@ async function afterLastStart(t: TestContext): Promise<string> {
   return directory;
 }
 
-test('a sharded member past the start limit cannot start, and offline tools can only read it', async (t) => {
+test('a sharded member that has used up its maximum number of starts refuses to start, and offline tools can only read it', async (t) => {
   const directory = await afterLastStart(t);
   for (let attempt = 0; attempt < 3; attempt += 1)
     await assert.rejects(serveMember({ directory }), { code: 'tooManyStarts' });

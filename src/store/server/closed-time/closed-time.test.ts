@@ -127,7 +127,7 @@ describe('TTLs while a store is closed', () => {
     assert.equal(await keysIn(directory), 'long');
   });
 
-  it('closed time does not count for a server, nor for a later CLI command or open()', async () => {
+  it('time spent closed does not count against TTLs if a server opens the store next, even for later CLI commands or open()', async () => {
     const directory = newStore();
     passHours(directory, 2);
     const record = readClockFile(directory);
@@ -137,7 +137,7 @@ describe('TTLs while a store is closed', () => {
     assert.equal(await keysIn(directory), 'long,short');
   });
 
-  it('closed time counts for a CLI command, and for a later open()', async () => {
+  it('time spent closed counts against TTLs when a CLI command or open() opens the store', async () => {
     const directory = newStore();
     passHours(directory, 2);
     assert.doesNotMatch(await command('get', '--prefix', '', '--data', directory), /short/);
@@ -155,7 +155,7 @@ describe('TTLs while a store is closed', () => {
     ]);
   });
 
-  it("closed time does not count at a shared directory's takeover, but counts again afterwards", async () => {
+  it('time spent closed does not count against TTLs when a process takes over a shared directory, but does after the next close', async () => {
     const directory = newStore();
     passHours(directory, 2);
     const member = await startAs(directory, { kind: { type: 'shared', occasion: 'takeover' } });
@@ -166,7 +166,7 @@ describe('TTLs while a store is closed', () => {
     assert.equal(await keysIn(directory), 'long,x');
   });
 
-  it('closed time counts after a takeover that ended before electing a leader, and no file stays open', async (t) => {
+  it('a failed takeover of a shared directory closes the clock file, and later time spent closed still counts against TTLs', async (t) => {
     const directory = newStore();
     const close = t.mock.method(ClockFile.prototype, 'close');
     const reload = t.mock.method(Leases.prototype, 'reload', () => {
@@ -331,7 +331,7 @@ describe('a wrong clock', () => {
     assert.equal((await runAt(t, directory, [-YEAR_HOURS, 0])).at(-1), 'long,short');
   });
 
-  it('a clock set back is detected against the end of a killed run, not its start', async (t) => {
+  it('no key expires early if, after a killed run, the clock is set back to a time during that run', async (t) => {
     const [directory, killed] = [newStore(), newPath()];
     const setClock = controlClock(t);
     {
@@ -363,7 +363,7 @@ describe('a wrong clock', () => {
     });
   }
 
-  it('after the clock was ahead, closed time does not count until that date', async (t) => {
+  it('after a run with the clock ahead, time spent closed does not count against TTLs until the real time catches up', async (t) => {
     const seen = await runAt(t, newStore(), [0.5, 0, 0.4, 5, 5.4, 7]);
     assert.deepEqual(seen, [...Array(5).fill('long,short'), 'long']);
   });

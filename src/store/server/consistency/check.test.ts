@@ -314,7 +314,7 @@ describe('the consistency check', { concurrency: true }, () => {
     for (const { monitor } of cluster.running) assert.equal(monitor.sources.completedChecks(), 0);
   });
 
-  test('pages shrink until a slow peer can hash them in time', async () => {
+  test('the consistency check hashes smaller key ranges after a slow peer times out, and so completes', async () => {
     await using cluster = await DurableCluster.start(new Map(['a', 'b'].map((name) => [name, name])), {
       hashCheckIntervalMs: 0,
     });

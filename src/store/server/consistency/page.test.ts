@@ -74,7 +74,7 @@ test('hashes do not depend on how far a compaction has progressed', () => {
   assert.deepEqual(differences(swept, unswept), []);
 });
 
-test('later writes and grants do not change a page, and a later compaction makes it unreadable', () => {
+test('a replica with later writes and leases computes the same key and history hashes as the leader, until it compacts', () => {
   const requests = [...writes(10), grant(1n)];
   const [leader, ahead] = [replicaAfter(requests), replicaAfter([...requests, ...writes(20, 'new'), grant(2n)])];
   assert.deepEqual(differences(leader, ahead), ['revisions']);
@@ -82,7 +82,7 @@ test('later writes and grants do not change a page, and a later compaction makes
   assert.deepEqual(hashesOf(ahead, leader).slice(0, 2), [undefined, undefined]);
 });
 
-test('a step is bounded in rows and in bytes, and a page may end early', () => {
+test('hashing many or large rows takes many steps, and a hash cut short equals that of the shorter range', () => {
   for (const section of ['keys', 'history']) {
     const [many, large] = [replicaAfter(writes(5_000)), replicaAfter(writes(20, 'x'.repeat(300_000)))];
     assert(run(hashPage(many, pageAt(many, section, ''))).steps >= 10);

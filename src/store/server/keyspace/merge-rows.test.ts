@@ -35,10 +35,10 @@ async function merge(runs: number, rows: number, rowBytes: number, splitAt: numb
   return rereads;
 }
 
-test('runs that split while they are read are merged in order, and each page is read once', async () => {
+test('sorted row streams are merged in order, with each page read once, even if they split in two midway', async () => {
   assert.equal(await merge(5, 300, 1, 100), 0);
 });
 
-test("rows beyond a run's share of the buffer are dropped, and read again later", async () => {
+test("rows that exceed one input stream's share of the merge buffer are discarded, and read again later", async () => {
   assert((await merge(20, 50, 2 ** 20, Number.POSITIVE_INFINITY)) > 0);
 });

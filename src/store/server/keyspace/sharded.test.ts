@@ -145,7 +145,7 @@ describe('a member of a sharded store', () => {
     assert.equal(await say(served, ['read', 1, encodeEnvelope(queryV6, { type: 'numbers', count: 2 ** 40 })]), null);
   });
 
-  it('a retry of an already acknowledged request is submitted once, not repeatedly until its timeout', async () => {
+  it('a late retry of a request that its client has acknowledged gets unknownOutcome, without being resubmitted in a loop', async () => {
     const run = (sequence: number, timeoutMs: number) => {
       const ticket = { client: 'late', sequence, acknowledged: sequence - 1 };
       return served.member.run<{ revision: number }>(
@@ -185,7 +185,7 @@ describe('a member of a sharded store', () => {
     });
   });
 
-  it('a forged outcome from a client yields no response data', async () => {
+  it("building a write's response for a made-up future revision fails with answerGone", async () => {
     await assert.rejects(served.member.buildResponse(put(KEY, KEY, { previous: true }), [2 ** 50, 1], LONG_TIMEOUT), {
       code: 'answerGone',
     });

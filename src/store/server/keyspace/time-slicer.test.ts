@@ -51,7 +51,7 @@ test('each turn of the event loop runs at most one task', async () => {
   assert.deepEqual(await Promise.all(both), ['a', 'b']);
 });
 
-test("a task's memory timeout restarts whenever an earlier task completes", async () => {
+test('a task that waits for memory does not time out while earlier tasks keep releasing theirs', async () => {
   const timers = new ManualTimers();
   const environment = { ...realEnvironment, setTimer: timers.setTimer.bind(timers) };
   const slicer = new TimeSlicer({ bytesMax: 25, memoryTimeoutMs: 100, environment });
@@ -92,7 +92,7 @@ test("a finished task's reservation shrinks to its result, and the next task sta
   assert.equal(slicer.bytes, 0);
 });
 
-test('a fetch does not overtake a waiting fetch, so the two never exceed the budget together', async () => {
+test('a new fetch queues behind one that is waiting for memory, so together they never exceed the budget', async () => {
   const slicer = new TimeSlicer({ bytesMax: 25, memoryTimeoutMs: 60_000, environment: realEnvironment });
   let peakBytes = 0;
   const fetch = (bytes: number) =>
@@ -104,7 +104,7 @@ test('a fetch does not overtake a waiting fetch, so the two never exceed the bud
   assert.equal(peakBytes, 25);
 });
 
-test('a burst of tasks whose first slice takes a whole turn stays near the memory budget', async () => {
+test('a burst of tasks that each use up an event-loop turn reserves at most twice the memory budget', async () => {
   let nowMs = 0;
   const environment = { ...realEnvironment, realNow: () => (nowMs += 10) };
   const slicer = new TimeSlicer({ bytesMax: 25, memoryTimeoutMs: 600_000, environment });

@@ -61,7 +61,7 @@ test('a new store persists its retention setting, and only an explicit option ch
   assert.equal(formatOf(directory), 12);
 });
 
-test("the default keeps 10,000 revisions after a day, and neither a CLI command nor 'all' compacts", async (t) => {
+test("by default, day-old history is compacted to 10,000 revisions, but not by a CLI command or with keepHistory 'all'", async (t) => {
   const parent = temporaryDirectory(t);
   const directory = join(parent, 'data');
   {
@@ -148,7 +148,7 @@ test('a run with the clock set back does not make history expire early', async (
   assert.equal(await runAt(-334), 8);
 });
 
-test('a store without a retention setting gets none from an option, sharding or a restore', async (t) => {
+test('a store without a stored retention setting does not acquire one through the keepHistory option, sharding or a restore', async (t) => {
   const directory = await directoryWithoutRetention(t);
   const [file, restored] = ['backup', 'restored'].map((name) => join(temporaryDirectory(t), name));
   const withOption = await statusOf(directory, { keepHistory: '1h' });

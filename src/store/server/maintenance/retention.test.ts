@@ -29,7 +29,7 @@ test('in a sharded store only written revisions count, however far apart they ar
 const DAY_MS = 86_400_000;
 const DEFAULT = { seconds: DAY_MS / 1000, revisionsMin: 10_000 };
 
-test('a period with a minimum revision count keeps whichever is longer, and is idle below that count', () => {
+test('retention by both age and revision count compacts only history that is beyond both limits', () => {
   const retention = new Retention(DEFAULT);
   const look = (days: number, revision: number, compactRevision = -1) =>
     retention.check(days * DAY_MS, { revision, compactRevision });
@@ -51,7 +51,7 @@ test("a sharded store's minimum revision count is measured in writes, also acros
   assert.equal(second.checkByCount(0, 12_000, range(600_000)), 50_000);
 });
 
-test('history ages across restarts every ten minutes, and its age resets if the clock is set back', () => {
+test('history keeps aging in a store that restarts every ten minutes, and its age resets if the clock is set back', () => {
   let saved = { unit: 'time', samples: [] };
   const run = (wallMs: number, revision: number) => {
     const retention = new Retention(DEFAULT);

@@ -27,7 +27,7 @@ test('a snapshot is kept if another program fills the disk, or if the file grew 
   assert.equal(isExcessive([100, 500], [550, 50, false], [550, 50]), false);
 });
 
-test('a pinned snapshot is kept if the file grew while the disk reserve was still free', () => {
+test('a pinned snapshot is not released for file growth that happened before free space fell below the reserve', () => {
   assert.equal(isExcessive([100, 500], [120, 480], [120, 40]), false);
   assert.equal(isExcessive([100, 500], [536, 64], [537, 63]), false);
   assert.equal(isExcessive([100, 500], [536, 64], [540, 60], [544, 56]), true);

@@ -103,7 +103,7 @@ test('a stall without isolation does not trigger backoff for the next stall', ()
   assert.equal(a.after(NODE_TICK_MS), false);
 });
 
-test('an idle member probes its log while a peer reports a much slower disk', () => {
+test('an idle member makes a test write to its log while a peer reports a much slower disk', () => {
   const a = member();
   a.after(5_000);
   assert.equal(a.stall.peaks.logMs, 0);
@@ -173,7 +173,7 @@ test('a disk counts as unhealthy for 15 s after it recovers', () => {
   assert.deepEqual(a.stall.peaks, HEALTHY);
 });
 
-test('the measured execution time resets with each new command', () => {
+test('the time that the current command has been executing restarts from zero with each new command', () => {
   const a = member();
   a.learner.commandsExecuted = 0;
   a.after(12_250);

@@ -69,7 +69,7 @@ test('a store that needs a newer format gets it once all members are connected a
   assert.deepEqual(settle(), { format: 12, timers: 0 });
 });
 
-test('a CLI command or takeover never raises the format above 11, but the owning open() does', () => {
+test("open() raises a sharded store to format 12, but a CLI command or a shared directory's takeover stops at 11", () => {
   for (const [kind, format] of [
     [{ type: 'offline' }, 11],
     [{ type: 'shared', occasion: 'command' }, 11],
@@ -92,7 +92,7 @@ test('if a store needs a newer format later, the current or a later leader raise
   }
 });
 
-test('a new leader detects sharding from its log backlog, without an event, and then stops polling', () => {
+test('a new leader raises the format to 12 if the log entries that it recovers shard the store, and then stops polling', () => {
   for (const isSharded of [true, false]) {
     const { core, observer, settle } = leaderOf({ format: 11 });
     core.leader.term = { recoveredThrough: 5 };

@@ -24,16 +24,16 @@ async function close({ predecessor = 'c', down = [] as string[], replicas = ['a'
   return { isSafe, seconds: Math.floor(nowMs / 1_000) };
 }
 
-test('closing waits only briefly for a handover if the other members have a quorum', async () => {
+test('a closing member waits only five seconds for its replacement to take over its vote, if the others form a quorum', async () => {
   assert.deepEqual(await close({}), { isSafe: true, seconds: 5 });
 });
 
-test("closing does not wait for a successor that is down, or for another member's handover", async () => {
+test('a closing member does not wait if its replacement is down, or if only another member is being replaced', async () => {
   assert.deepEqual(await close({ down: ['next'] }), { isSafe: true, seconds: 0 });
   assert.deepEqual(await close({ predecessor: 'b' }), { isSafe: true, seconds: 0 });
 });
 
-test('closing waits up to a minute while the quorum needs the member, then reports it unsafe', async () => {
+test('a closing member that a quorum needs waits a minute for a replacement to finish, then reports that stopping is unsafe', async () => {
   for (const cause of [
     { down: ['b'] },
     { down: ['a', 'b'], leader: null },

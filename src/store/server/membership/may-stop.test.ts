@@ -13,18 +13,18 @@ function decide(node: string, { voters = 'abc', paired = '', silent = '', stalle
   return mayStop(node, { membership, groups, leader, reachabilityOf, stalled: [...stalled] });
 }
 
-test('without a deploy, every member may stop, even the last', () => {
+test('while no member is being replaced, a member may stop even if all others are down', () => {
   assert.equal(decide('a', { silent: 'bc' }).type, 'stop');
 });
 
-test('a predecessor requests a handover, and is needed for quorum if too many others have successors', () => {
+test('a member being replaced asks to pass its vote to its replacement, and is needed for quorum if too many are being replaced', () => {
   const request = { type: 'handOver', node: 'A' };
   assert.partialDeepStrictEqual(decide('a', { paired: 'a' }), { isNeeded: false, request });
   assert.partialDeepStrictEqual(decide('a', { paired: 'ab' }), { isNeeded: true, request });
   assert.partialDeepStrictEqual(decide('a', { paired: 'ab', voters: 'abcde' }), { isNeeded: false, request });
 });
 
-test('with an unresponsive successor, the predecessor may stop only if no quorum needs it', () => {
+test('a member whose replacement is unresponsive may stop only if no quorum needs it', () => {
   assert.equal(decide('a', { paired: 'a', silent: 'A' }).type, 'stop');
   for (const view of [
     { paired: 'abc', silent: 'ABC' },
@@ -39,7 +39,7 @@ test('a member whose disk is stalled does not count towards the remaining quorum
   assert.equal(decide('a', { paired: 'a', stalled: 'a' }).isNeeded, false);
 });
 
-test('a member without a successor needs a barrier to stop, but a successor may stop at once', () => {
+test('while others are being replaced, a member waits for pending membership changes before it stops, but a replacement need not', () => {
   assert.equal(decide('c', { paired: 'a' }).request.type, 'barrier');
   assert.equal(decide('A', { paired: 'abc' }).type, 'stop');
 });
@@ -50,7 +50,7 @@ test("a replica that is being moved away still counts towards its shard's quorum
   assert.equal(decide('a', { paired: 'a', groups, silent: 'd' }).isNeeded, true);
 });
 
-test('an unresponsive predecessor is reported as an unfinished handover', () => {
+test('the stop decision reports an unfinished replacement if another member that is being replaced is unresponsive', () => {
   assert.equal(decide('b', { paired: 'ab' }).unfinished, null);
   assert.match(decide('b', { paired: 'ab', silent: 'a' }).unfinished, /a is not responding/);
 });

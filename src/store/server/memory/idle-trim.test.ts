@@ -32,7 +32,7 @@ test('caches are dropped once after the load ends, despite health probes, and no
   assert.deepEqual([member.trims, timers.pending], [1, 0]);
 });
 
-test('a few requests drop the caches only if they left a large log', () => {
+test('after only a few requests, an idle member frees its caches only if its log is large', () => {
   const { member, period } = setUp();
   period(20);
   assert.equal(member.trims, 0);

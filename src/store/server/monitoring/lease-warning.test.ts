@@ -15,7 +15,7 @@ test('the log warns once while the leases hover around 80% of their limit, and a
   ]);
 });
 
-test('a high lease count is a note, and a problem at the limit, even if one member reports no leases', () => {
+test('the lease count is reported as a note from 80% of the limit and as a problem at the limit, even if one member omits it', () => {
   const found = [79_999, 80_000, 99_999, 100_000].map((leases) =>
     Array.from(checkLeases({ statuses: [{}, { leases }] }), ({ level, code }) => `${level} ${code}`).join(),
   );

@@ -26,7 +26,7 @@ function shareInUse({ member, monitor }) {
   return bytes('in_use_in_bytes') / bytes('in_bytes');
 }
 
-test('the size in use excludes exactly what a defragmentation would free, also after a restart', async () => {
+test('after a compaction and a restart, the in-use size metric is under half the total size, and over 90% once defragmented', async () => {
   using directory = mkdtempDisposableSync(join(tmpdir(), 'coterie-metrics-'));
   {
     await using served = await serveMember({ directory: directory.path });

@@ -26,7 +26,7 @@ test('a member that stops fails its lock waiters at once', async (t) => {
   await refused;
 });
 
-test('a lock rejects a TTL deadline id as its lease, unless the store has deadlines disabled', async (t) => {
+test('a lock rejects a lease id that is reserved for key TTLs, unless the store has avoidsDeadlines set', async (t) => {
   for (const avoidsDeadlines of [false, true]) {
     const member = await startMember({ name: 'a', directory: null, cluster: null, avoidsDeadlines });
     const server = await serveEtcd({ member, host: '127.0.0.1', port: 0 });

@@ -79,7 +79,7 @@ for (const layout of LAYOUTS) {
     assert.equal(budget.bytes, 0);
   });
 
-  test(`${layout}: a watcher that stops reading blocks no read, and is reset only when others wait`, async (t) => {
+  test(`${layout}: a watcher that stops reading blocks no read, and its stream is reset only when other watchers wait for memory`, async (t) => {
     const { member, watch, deleteAll, budget, checkStalls } = await start(t, layout);
     const stalled = await watch();
     const startRevision = await deleteAll();
@@ -166,7 +166,7 @@ test('a watch with previous values stays synced through a revision of over a tho
   assert.equal(watch.buffer?.length, 1_000 + KEYS.length);
 });
 
-test('a read runs beside an oversized revision only while both fit in memory', async () => {
+test('while a watch holds a revision above the memory budget, a small read succeeds and a large one is refused as overloaded', async () => {
   const slicer = new TimeSlicer({ bytesMax: 10, taskBytesMax: 40, memoryTimeoutMs: 1, environment: realEnvironment });
   slicer.reserveForWatch('oversized', () => {}).resize(40);
   function* allocate(bytes: number) {
@@ -185,7 +185,7 @@ test('a watch that was idle during a compaction survives a revision that overflo
   assert.equal((await stream.read()).events.length, 1);
 });
 
-test('a revision whose events alternate between shards is read in full parts', async (t) => {
+test('a watch reads a revision whose events alternate between shards in a few batches, not event by event', async (t) => {
   const served = await start(t, 'single-group');
   const keys = KEYS.slice(0, 30).flatMap((key, n) => [key, `m${130 + n}`]);
   await using store = connect(served.address, LONG_TIMEOUT);
@@ -196,7 +196,7 @@ test('a revision whose events alternate between shards is read in full parts', a
   assert(reads.callCount() < 20, `${reads.callCount()} reads`);
 });
 
-test('a default memory setting limits a watch response only in a container', (t) => {
+test('the default memory setting lowers the maximum size of a watch response only inside a container', (t) => {
   const limit = t.mock.method(process, 'constrainedMemory', () => 0).mock;
   assert.deepEqual(
     [false, true].map((isDefault) => watchResponseBytesMax(2048 * MIB, isDefault) / MIB),

@@ -51,7 +51,7 @@ describe('starting members', { concurrency: true }, () => {
     });
   }
 
-  test('a survivor that is started without its peer address listens there, and refuses the lost members', async (t) => {
+  test('after force-new-cluster, the survivor listens at its stored peer address by default, and refuses the former members', async (t) => {
     const { root, start, listenAs } = await stoppedCluster(t);
     await forceNewCluster(join(root, 'a'), {});
     const events: unknown[] = [];
@@ -65,7 +65,7 @@ describe('starting members', { concurrency: true }, () => {
     assert(events.includes('notListening'), events.join());
   });
 
-  test('a lost member that is still running isolates itself when the survivor returns', async (t) => {
+  test('a former member that is still running isolates itself when the survivor of force-new-cluster starts', async (t) => {
     const { root, start } = await stoppedCluster(t);
     await forceNewCluster(join(root, 'c'), {});
     const failed = Promise.withResolvers<never>();
@@ -90,7 +90,7 @@ describe('starting members', { concurrency: true }, () => {
     assert(events.indexOf('leading') > events.lastIndexOf('started'), events.join());
   });
 
-  test("a rejection counts only if it names the member's cluster, and until that peer lifts it", async (t) => {
+  test("a peer's \"you were removed\" blocks a member's start only if it names the member's cluster, and until that peer accepts it", async (t) => {
     const { root, clusterId, start, listenAs } = await stoppedCluster(t);
     const refuseAsA = (id: string) => listenAs('a', refuseAsRemoved(id));
     for (const other of ['f00', '']) {

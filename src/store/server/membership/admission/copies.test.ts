@@ -106,7 +106,7 @@ describe('copied directories', { concurrency: true }, () => {
     await write(await start('c', pod));
   });
 
-  test('a copy of the only voter is refused, although it commits its own address while it probes', async (t) => {
+  test("a copy of the only voter's directory is refused, even if it records its own address while it looks for the original", async (t) => {
     const { root, cluster, start, listenAs } = await stoppedCluster(t);
     const [behindProxy, elsewhere] = (await newAddresses()).values();
     const options = { cluster: null, peerAddress: cluster.get('c'), listen: behindProxy };
@@ -186,7 +186,7 @@ describe('copied directories', { concurrency: true }, () => {
     await write(await start('c', { tls }));
   });
 
-  test("a stale copy detects its data loss from a peer's call-back, if both have restarted many times", async (t) => {
+  test('a stale copy of a directory detects its data loss when a peer dials it, even after both have restarted many times', async (t) => {
     const { root, start } = await stoppedCluster(t);
     const directory = copyOf(root, 'c');
     const members = await Promise.all([start('a'), start('c')]);

@@ -100,7 +100,7 @@ describe('members with an empty log', { concurrency: true }, () => {
     assert.equal(a.status().clusterId, 0xf00n);
   });
 
-  test('an empty member votes once a peer has the cluster id, even if learned after the handshake', async (t) => {
+  test('a member with an empty log stops waiting for absent members once an already connected peer learns the cluster id', async (t) => {
     const { start } = await newCluster(t, 'abcde');
     const a = await start('a');
     await Promise.all([start('b', AS_ETCD), start('c', AS_ETCD)]);
@@ -122,7 +122,7 @@ describe('members with an empty log', { concurrency: true }, () => {
     await write(await start('c'));
   });
 
-  test('empty members form no second cluster beside a peer that has an id but never met them', async (t) => {
+  test('members with empty logs adopt the cluster id of a slow peer that has no record of them, and form no second cluster', async (t) => {
     const { root, clusterId, start } = await stoppedCluster(t);
     await rm(join(root, 'c', 'peers.json'));
     const c = await start('c');

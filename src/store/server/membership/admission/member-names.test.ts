@@ -7,7 +7,7 @@ import { stoppedCluster, write } from './stopped-cluster.fixture.ts';
 
 const { memberAdd, memberRemove } = clusterService;
 
-test('once the list of removed members is truncated, only a possibly used name gets a suffix', async (t) => {
+test("after the list of removed members is truncated, a new member's name gets a suffix only if it may have been used before", async (t) => {
   const { member, client } = await startServices(t);
   member.node.isolate();
   member.node.startsOf = (name) => (name === 'met' ? 1 : 0);

@@ -93,7 +93,7 @@ describe('a partitioned member', () => {
     }
   });
 
-  it('a partitioned member reports a wrong password as unconfirmed, and a missing one as an error', async () => {
+  it('at a partitioned member, a password that it rejects gives "unavailable", while missing credentials give "noUser"', async () => {
     await using store = connect(at(cutOff, 'old'), root('new'));
     await assert.rejects(store.status(), { code: 'unavailable', message: /no leader.*rejects the password/ });
     await assert.rejects(clusterStatus([at(cutOff, 'old')], {}), { code: 'noUser' });

@@ -163,7 +163,7 @@ async function startWithoutDispatchers(t) {
   return { ...started, listener, links };
 }
 
-test('a dispatcher sees revoked permissions at once, and the stream ends even if it never checks', async (t) => {
+test("a revoked permission is visible to the dispatcher at once, and ends the worker's stream even if the dispatcher is idle", async (t) => {
   const { served, change, permit, revoke, links } = await startWithoutDispatchers(t);
   await permit('queue/mail/');
   await change('enable');

@@ -101,7 +101,7 @@ test('silent, dribbling and non-reading clients are disconnected, but idle ones 
   assert.equal(refused('tooSlow'), 3);
 });
 
-test('a send backlog drops replies, but never a message for a worker', () => {
+test('when a client stops reading, replies to it are discarded, but messages for its queue workers stay buffered', () => {
   const { connections, dial } = serve();
   const deaf = dial();
   deaf.isReading = false;
