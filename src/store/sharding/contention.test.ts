@@ -136,7 +136,7 @@ describe('a transaction queued at its router', () => {
     assertNothingIsLeft(store);
   });
 
-  test('queued transactions are shed only after a caller that waited for seconds has cancelled', () => {
+  test('queued transactions are rejected as overloaded only once a caller has given up after waiting for seconds', () => {
     const store = sharded();
     const links = NODES.flatMap((from) => NODES.filter((to) => to !== from).map((to) => [from, to]));
     store.simulation.degrade(links, { loss: 0, extraMs: 40 });
@@ -204,7 +204,7 @@ describe('transactions that a shard has rejected for a lock conflict', () => {
     assertNothingIsLeft(store);
   });
 
-  test('a retry does not wait for an older transaction whose caller cancelled long before its turn', () => {
+  test('a retry does not wait for an older transaction whose caller cancelled long before the lock was released', () => {
     const { store, commits, second, third } = refuseTwo();
     store.simulation.deliver('b', ROUTER, { type: 'cancel', id: second });
     store.wait(1_200);

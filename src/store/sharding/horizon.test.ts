@@ -84,7 +84,7 @@ describe("after a write's deduplication record has expired", () => {
   });
 
   for (const keys of [['f'], KEYS]) {
-    test(`a router suspended with a stopped clock does not execute a write to ${keys} twice, even without a revision stamp`, () => {
+    test(`a router suspended with a stopped clock does not execute a write to ${keys} twice, even if its client sent no last known revision`, () => {
       const store = new ByHand(LIMITS);
       const requestId = { client: 'native', sequence: 1, acknowledged: 0 };
       const hold = store.holdAll(
@@ -171,7 +171,7 @@ describe("a new write succeeds although the deduplication horizon is above its r
     });
   }
 
-  test('a write from a client without revision stamps succeeds through a router that was idle', () => {
+  test('a write whose client sends no last known revision succeeds through a router that was idle', () => {
     const store = new ByHand(LIMITS);
     const leader = store.leaderOf(LOW);
     const idle = NODES.find((node) => node !== 'c' && node !== leader);
@@ -212,7 +212,7 @@ describe('deduplication below format 12', () => {
     }
   });
 
-  test('a write with a revision stamp waits until the store has format 12', () => {
+  test("a write that carries its client's last known revision waits until the store has format 12", () => {
     const store = new ByHand(AT_BASE_FORMAT);
     const id = begin(store, setAll(KEYS, 'stamped'), nativeId(store));
     store.wait(500);

@@ -107,14 +107,14 @@ describe('while a shard is down', () => {
     });
   }
 
-  test('a transaction that another participant has not prepared is aborted without the failed shard', () => {
+  test('a transaction is aborted and unlocked while one shard is down, if a healthy shard has not prepared it', () => {
     const store = sharded();
     store.hold(MIDDLE, 'prepare');
     leaveInDoubt(store, HIGH);
     store.until(() => lockCount(store) === 0);
   });
 
-  test('a write that another router has already executed is not fenced off as unexecuted', () => {
+  test('a write that times out at one router has an unknown outcome if its retry at another router was executed', () => {
     const store = sharded();
     const requestId = { client: '7', sequence: 1, acknowledged: 0 };
     store.call({ type: 'leaseGrant', id: 1n, ttlSeconds: 600 }, 'b');

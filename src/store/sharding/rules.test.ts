@@ -560,7 +560,7 @@ describe('safety rules for leases', () => {
   });
 
   for (const late of [LEASES.group, HIGH]) {
-    test(`leases can be renewed as soon as their TTL runs, while enabling sharding waits for group ${late}`, () => {
+    test(`lease renewals succeed although enabling sharding is delayed by the opening of group ${late}`, () => {
       const store = new ByHand({}, { isGrown: false });
       store.call({ ...GRANT, ttlSeconds: 2 });
       const opening = store.hold(late, 'open');

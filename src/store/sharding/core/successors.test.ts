@@ -83,7 +83,7 @@ for (const isSharded of [false, true]) {
   describe(isSharded ? 'successors in a sharded store' : 'successors in an unsharded store', () => {
     const paired = () => new Deploy(isSharded).addSuccessor('c.2', 'c');
 
-    test('no handover happens while predecessor and successor are both up, whichever member leads', () => {
+    test('a member keeps its vote while both it and its replacement are up, whichever member leads', () => {
       const deploy = paired();
       for (const leader of 'acb') {
         deploy.lead(leader);
@@ -102,7 +102,7 @@ for (const isSharded of [false, true]) {
       deploy.assertNothingMoves(6_000);
     });
 
-    test('the successor gets the vote after its predecessor is unreachable for three seconds, and not before', () => {
+    test("a member's vote passes to its replacement after the member is unreachable for three seconds, and not before", () => {
       const deploy = paired();
       deploy.simulation.pause('c', 2_500);
       deploy.assertNothingMoves(4_000);
@@ -114,7 +114,7 @@ for (const isSharded of [false, true]) {
       assert.ok(!('successors' in deploy.members));
     });
 
-    test('if the predecessor dies as leader, the next leader waits three seconds before the handover', () => {
+    test('if a leader that is being replaced dies, the next leader waits three seconds before giving its vote to the replacement', () => {
       const deploy = paired();
       deploy.lead('c');
       deploy.wait(3_000);
@@ -123,7 +123,7 @@ for (const isSharded of [false, true]) {
       deploy.assertEndsWith(['a', 'b', 'c.2']);
     });
 
-    test('a successor that was rolled back holds no replica, and is removed after a minute', () => {
+    test('a replacement that stops while the member it would replace is up gets no replica, and is removed after a minute', () => {
       const deploy = paired();
       deploy.simulation.crash('c.2');
       deploy.assertNothingMoves(59_500);
@@ -132,7 +132,7 @@ for (const isSharded of [false, true]) {
       deploy.assertEndsWith(['a', 'b', 'c']);
     });
 
-    test('while predecessor and successor are both down neither is removed, and the first to return gets the vote', () => {
+    test('while a member and its replacement are both down neither is removed, and the replacement gets the vote if it returns first', () => {
       const deploy = paired();
       for (const node of ['c', 'c.2']) deploy.simulation.crash(node);
       deploy.assertNothingMoves(62_000);
@@ -140,7 +140,7 @@ for (const isSharded of [false, true]) {
       deploy.assertEndsWith(['a', 'b', 'c.2']);
     });
 
-    test('the newest running successor takes over, and the remaining successors become its successors', () => {
+    test('of several replacements for a dead member, the newest running one gets the vote, and the others stand by to replace it', () => {
       const deploy = paired().addSuccessor('c.3', 'c.2').addSuccessor('c.4', 'c');
       for (const node of ['c', 'c.4']) deploy.simulation.crash(node);
       deploy.assertEndsWith(['a', 'b', 'c.3'], ['c.2', 'c.4']);
@@ -152,7 +152,7 @@ for (const isSharded of [false, true]) {
       deploy.assertEndsWith(['a', 'b', 'c.2'], ['c.4']);
     });
 
-    test("a deploy barrier fails from a predecessor's death until its successor has replaced it", () => {
+    test("the wait for pending membership changes fails from a member's death until its replacement has taken its place", () => {
       const deploy = paired().addSuccessor('b.2', 'b');
       assert.equal(deploy.barrier(), null);
       deploy.simulation.crash('c');
@@ -175,24 +175,24 @@ for (const isSharded of [false, true]) {
       return deploy;
     }
 
-    test('a successor that dies while taking over gets no vote until it restarts', () => {
+    test("a replacement that dies while taking over a dead member's vote gets the vote once it restarts", () => {
       const deploy = interrupted();
       assert.match(deploy.barrier() ?? 'passed', /c\.2 is still taking over/);
       deploy.simulation.restart('c.2');
       deploy.assertEndsWith(['a', 'b', 'c.2']);
     });
 
-    test('a successor that dies while taking over is superseded by another successor', () => {
+    test("a replacement that dies while taking over a dead member's vote is superseded by another replacement", () => {
       interrupted().addSuccessor('c.3', 'c').assertEndsWith(['a', 'b', 'c.3']);
     });
 
-    test('a successor that dies while taking over is removed if its predecessor returns', () => {
+    test("a replacement that dies while taking over a member's vote is removed if that member returns", () => {
       const deploy = interrupted();
       deploy.simulation.restart('c');
       deploy.assertEndsWith(['a', 'b', 'c']);
     });
 
-    test('a successor that dies just after its promotion completes the handover when it restarts', () => {
+    test('a replacement that dies just after becoming a voter finishes replacing the old member when it restarts', () => {
       const deploy = paired();
       deploy.simulation.crash('c');
       deploy.until(() => isVoter(deploy.members, 'c.2'));
@@ -204,13 +204,13 @@ for (const isSharded of [false, true]) {
   });
 }
 
-test('a member that an operator drains hands its replicas and its vote to its own successor', () => {
+test("a member that an operator drains passes its replicas and its vote to its own replacement, not to another member's", () => {
   const deploy = new Deploy(true).addSuccessor('b.2', 'b').addSuccessor('c.2', 'c');
   assert.equal(deploy.wish({ type: 'drain', node: 'c' }), null);
   deploy.assertEndsWith(['a', 'b', 'c.2'], ['b.2']);
 });
 
-test('a passive learner that gets a successor is not presumed dead, and the successor becomes passive after the handover', () => {
+test('a passive learner is not presumed dead when it gets a replacement, which becomes passive after taking its place', () => {
   const deploy = new Deploy(true, ['d', 'e'], PASSIVE);
   const passive = () =>
     everyone(deploy.members).filter((node) => deploy.core('a').passiveLearners?.isPassive(node, deploy.members));
@@ -226,7 +226,7 @@ test('a passive learner that gets a successor is not presumed dead, and the succ
   deploy.assertWhole();
 });
 
-test('a deploy barrier fails while a sharded store would be unable to drain the predecessor', () => {
+test("a replacement's wait for pending membership changes fails if automatic moves are off, so the old member cannot be drained", () => {
   const deploy = new Deploy(true).addSuccessor('c.2', 'c');
   deploy.growBy({ movesMax: 0 });
   assert.equal(deploy.barrier(), null, 'a closing member need not wait');

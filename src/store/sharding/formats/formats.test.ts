@@ -103,7 +103,7 @@ test('the replies and Paxos messages of 0.2 are accepted', () => {
 const HORIZON = { revision: 5, routerSequences: new Map([['a/router', 6]]) };
 const STAMPED_ID = { client: 'c', sequence: 2, acknowledged: 1, stamp: 3 };
 
-test("the deduplication horizon and record revision have format 12's bytes, and a snapshot without them clears them", () => {
+test("the revisions that guard against expired duplicates encode to format 12's golden bytes, and loading format 11 state clears them", () => {
   const machine = new GroupMachine(new MemoryStorage(), 9, address('a', 'router'));
   const rowOf11 = savedBy(machine);
   machine.deduplication.add(STAMPED_ID, [7], 8, 9, machine.shardingLimits);
@@ -119,7 +119,7 @@ test("the deduplication horizon and record revision have format 12's bytes, and 
   assert.equal(hex(savedBy(machine)), hex(rowOf11));
 });
 
-test('commands with a request stamp or a deduplication horizon encode to the golden bytes of format 12', () => {
+test('commands with the revisions that guard against expired duplicates encode to the golden bytes of format 12', () => {
   const receipts = new Map([['c', { acknowledged: 1, outcomes: new Map([[2, [7]]]), revision: 8 }]]);
   const inherited = { through: 9, compacted: -1, reprieves: [], receipts, horizon: HORIZON, leases: [] };
   const routed = { requestId: STAMPED_ID, age: 4, authRevision: 0, body: Uint8Array.of(1) };
@@ -142,7 +142,7 @@ test('commands with a request stamp or a deduplication horizon encode to the gol
   assert.deepEqual(decodeBatch(encodeBatch([write])), [write]);
 });
 
-test('the time of converting deadlines to leases keeps its stored name, and a snapshot without it clears it', () => {
+test('the time at which key TTLs became leases is stored as convertedAtMs, and loading format 11 state clears it', () => {
   const [rowOf11] = samplesOf('core:gparts');
   const machine = reloaded('core', rowOf11);
   machine.state.convertedAtMs = 5;

@@ -171,7 +171,7 @@ function keysAfterRevocation(): string {
   return store.keys();
 }
 
-test('a revocation finds the keys that a merged shard attached to the lease before it split', (t) => {
+test('revoking a lease deletes keys that were attached to it after a merge, even once the merged shard has split', (t) => {
   assert.equal(keysAfterRevocation(), '');
   t.mock.method(MergeTask.prototype, 'onServing', function (this: MergeTask, context) {
     return this.onWidened(context, { type: 'loaded', below: MAX_KEY });

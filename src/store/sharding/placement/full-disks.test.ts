@@ -198,7 +198,7 @@ test('a group rejects writes rather than share a failure domain, and reports why
   assert.deepEqual([planMoves(grown, NONE).get(0).to, describeObstacles(grown)], [[...'024'], []]);
 });
 
-test('a replica takes a filling disk in its own failure domain before an empty disk in a shared one', () => {
+test('a replica is placed on a nearly full disk rather than in the same failure domain as another replica', () => {
   const view = viewOf([1e6, 1e6, 1e6, 1e6], [{ replicas: [...'013'], bytes: 100 }]);
   view.nodes[2].disk.freeBytes = 1_000;
   assert.equal(domainsOf(new Layout(view).placeNewGroup(100)), 3);
@@ -213,7 +213,7 @@ test('a group that shares a failure domain for lack of disk space is reported', 
   }
 });
 
-test('if a move off two full disks loses a target, the replica in the same failure domain stays', () => {
+test("if one target of a move off two full disks dies, the old replica in that target's failure domain stays", () => {
   const move = { from: [...'012'], to: [...'234'], why: 'drain' };
   const view = viewOf([100, 100, 1e6, 1e6, 1e6], [{ replicas: [...'01234'], bytes: 100, move }]);
   view.nodes[4].health = 'dead';

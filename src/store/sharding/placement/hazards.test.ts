@@ -101,7 +101,7 @@ test('a lagging replica, as old leader or as candidate, forms no quorum with a r
   cluster.assertWhole();
 });
 
-test('stale move plans and membership changes are ignored, moves leave no member names, and no id is reused in an incarnation', () => {
+test('a group ignores stale move plans and membership changes, and a replica that moves away and back reuses no request id', () => {
   const cluster = new PlacedCluster(['a'], ['b']).growBy({ movesMax: 0, replicas: 1 });
   const { simulation } = cluster;
   cluster.move(2, ['a', 'b']);

@@ -118,7 +118,7 @@ test('leadership transfers converge from any layout, and small load fluctuations
   await fc.assert(holds, { seed: 1, numRuns: 40 });
 });
 
-test('the search for a transfer chain to unreachable light nodes is not quadratic in the number of nodes', (t) => {
+test('planning leadership transfers visits each node only a few times, even if no transfers can reach the least loaded nodes', (t) => {
   const names = [...'abcdefghijklmnop'];
   const ring = names.map((name, at) => `${name}${names.at(at - 1)}${names.at(at - 5)}`);
   const view = viewOf(['yxz', 'xyz', ...ring, ...ring, ...ring]);

@@ -137,7 +137,7 @@ test('a short burst of load moves no replica', () => {
   cluster.assertNever(() => cluster.map.version !== version, 3_000);
 });
 
-test('leaders spread and groups then stay quiescent despite reports; a replica manager forwards leadership transfers and low disk space', () => {
+test('idle groups stay quiescent once leaders are balanced, yet still react to a leadership transfer request and to low disk space', () => {
   const cluster = new PlacedCluster(ABC).growBy({ partitions: 5 });
   const replicasAt = (node: string) => [...cluster.map.groups.keys()].map((group) => cluster.replica(node, group));
   const led = (node: string) => replicasAt(node).filter((replica) => replica?.isLeader).length;

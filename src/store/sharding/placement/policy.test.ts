@@ -85,7 +85,7 @@ test('moves in progress count against the limit, but a move whose target died is
   assert.deepEqual([...movesWith(DEAD)], [[0, { to: ['a', 'b', 'd'], why: 'heal' }]]);
 });
 
-test('a move of a three-replica group is not redirected so that only one replica remains', () => {
+test("if two of a group's three nodes are dead, its move is not replanned to leave a single replica", () => {
   const move = { from: ['a', 'b', 'c'], to: ['a', 'b'], why: 'heal' } as const;
   assert.equal(
     planMoves(

@@ -35,21 +35,21 @@ function callSlowly(store, request) {
   assert.equal(response().type, 'txn');
 }
 
-test('a fast transaction frees its send window slot when it gets its response', () => {
+test("a fast transaction stops counting against the router's in-flight limit at its response, before its commits arrive", () => {
   const store = new ByHand({});
   holdCommits(store);
   store.call(BOTH);
   assert.equal(countPlaces(store), 0);
 });
 
-test('a slow transaction also frees its send window slot when it gets its response', () => {
+test("a transaction with a slow prepare also stops counting against the router's in-flight limit at its response", () => {
   const store = new ByHand({});
   holdCommits(store);
   callSlowly(store, BOTH);
   assert.equal(countPlaces(store), 0);
 });
 
-test('a slow transaction whose caller has cancelled stays in the send window until it is decided', () => {
+test("a slow transaction whose caller has cancelled counts against the router's in-flight limit until it is decided", () => {
   const store = new ByHand({});
   const prepares = store.hold(HIGH, 'prepare');
   holdCommits(store);
@@ -61,7 +61,7 @@ test('a slow transaction whose caller has cancelled stays in the send window unt
   assert.equal(countPlaces(store), 0);
 });
 
-test('a committed transaction stays in the send window while it reads its response, and no longer', () => {
+test("a committed transaction counts against the router's in-flight limit until the reads for its response finish", () => {
   const store = new ByHand({});
   store.call(set('c'));
   const prepares = store.hold(HIGH, 'prepare');
@@ -75,7 +75,7 @@ test('a committed transaction stays in the send window while it reads its respon
   assert.equal(countPlaces(store), 0);
 });
 
-test('an aborted attempt holds no send window slot while its request waits for a lock, nor after the next attempt', () => {
+test("a transaction does not count against the router's in-flight limit while it waits to retry after a lock conflict", () => {
   const store = new ByHand({});
   const commits = store.hold(LOW, 'commit');
   store.call(BOTH, 'b');
@@ -89,7 +89,7 @@ test('an aborted attempt holds no send window slot while its request waits for a
   assert.equal(countPlaces(store), 0);
 });
 
-test("a commit that outlives its send queue does not free another transaction's window slot", () => {
+test("a transaction's commit that is delayed for over ten seconds does not lower the in-flight count of a later transaction", () => {
   const store = new ByHand({});
   const commits = store.hold(HIGH, 'commit', 'a');
   callSlowly(store, BOTH);
@@ -100,7 +100,7 @@ test("a commit that outlives its send queue does not free another transaction's 
   assert.equal(countPlaces(store), 1);
 });
 
-test('the retry of an executed transaction frees its window slot, and does not count as a fast commit', () => {
+test('the retry of an executed transaction leaves nothing counted as in flight, and its latency is not measured', () => {
   const store = new ByHand({});
   const requestId = { client: '7', sequence: 1, acknowledged: 0 };
   for (const node of ['b', 'a']) store.ask(BOTH, node, requestId)();

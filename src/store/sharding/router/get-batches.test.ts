@@ -216,7 +216,7 @@ test('a batch whose gets are all cancelled is discarded', () => {
   assert.deepEqual([router.gets.sent.size, router.links.calls.size], [0, 0]);
 });
 
-test('flow control measures each row of a slow batch reply, and the retry timeout measures the whole reply', (t) => {
+test("for a slow reply to batched gets, flow control records each get's size, and the retry timeout records the total size", (t) => {
   const { store, router, beginHeld, values } = setUp();
   store.call(set('abc', 'v'.repeat(10_000)));
   store.wait(200);
@@ -233,7 +233,7 @@ test('flow control measures each row of a slow batch reply, and the retry timeou
   assert.equal(kilobytes(router.links.links.get(LOW).timeout.largeReply.bytes), 30);
 });
 
-test('a get of a large value keeps its send window slot after its batch is answered, but a get of a locked key does not', () => {
+test('a get that is sent again after its batch counts as in flight if its value is large, but not if its key is locked', () => {
   const { store, router, beginHeld, values } = setUp();
   store.call(set('a', 'v'.repeat(50_000)));
   store.hold(LOW, 'commit');
@@ -325,7 +325,7 @@ test('after a malformed reply, each get sends its own query', () => {
   }
 });
 
-test('a former leader that cannot answer a batch is not mistaken for the leader again', () => {
+test('after a former leader fails to serve a batch of gets, the router does not send the individual gets back to it', () => {
   const { store, leader, node, router, beginHeld, values } = setUp();
   store.simulation.deliver(leader, replicaName(LOW), { type: 'abdicate' });
   const successor = store.leaderOf(LOW, leader);

@@ -73,7 +73,7 @@ test('all writes that reach a leader during one sequencer query get their revisi
   assert.equal(keysIn(store.reply(read)), '');
 });
 
-test('a busy node pauses between sequencer queries, for a bounded time, from the second slow reply on', () => {
+test('after two slow sequencer replies in a row, a busy node waits 20 ms before each further query', () => {
   const [first, ...later] = new SlowSequencer().pausesAfter([30, 30, 30], { isBusy: true });
   assert(first < 10, `paused for ${first} ms after one slow reply`);
   assert.deepEqual(later, [20, 20]);
@@ -94,7 +94,7 @@ test('a longer round trip to a new sequencer causes no pause between queries', (
   assert(Math.max(...pausesMs) < 10, `paused for ${pausesMs} ms`);
 });
 
-test('a read completes although a shard leader that is waiting to fetch revisions never does so', () => {
+test('a read completes even if the message that tells a shard leader to query the sequencer is never delivered', () => {
   const store = new SlowSequencer();
   store.send(range(bytes('x')));
   store.until(() => store.client.inFlight !== null);
@@ -107,7 +107,7 @@ test('a read completes although a shard leader that is waiting to fetch revision
   assert.equal(permits.held.length, 1);
 });
 
-test('a leader whose next write waits for a near sequencer sends no extra heartbeat', () => {
+test('a shard leader sends no extra heartbeat to announce a write while its next write waits for a low-latency sequencer', () => {
   const store = new SlowSequencer();
   const { term } = store.simulation.process(address(store.node, replicaName(LOW))).leader;
   const votes = store.holdAll(({ to, message }) => processOf(to) === replicaName(LOW) && message.type === 'accepted');

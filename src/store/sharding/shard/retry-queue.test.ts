@@ -7,7 +7,7 @@ import { RetryQueue } from './retry-queue.ts';
 const LIMITS = { recoveryTimeoutMs: 1_000, preparedBytesMax: 1_000_000 };
 const lockOn = (key) => ({ span: { single: true, from: key, to: justAfter(key) }, isExclusive: true });
 
-test('many waiters are examined over several steps, without skipping a waiter on another key', () => {
+test('a transaction waiting for an uncontended key is woken within a few steps, although 100 others wait ahead for hot keys', () => {
   const queue = new RetryQueue();
   queue.setLeading(true);
   const hotLocks = Array.from({ length: 100 }, (_, at) => lockOn(`hot/${at}`));

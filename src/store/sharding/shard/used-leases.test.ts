@@ -7,7 +7,7 @@ import { StoreMachine } from '../../machine/machine.ts';
 import { put, remove } from '../../machine/requests.ts';
 import { UsedLeases } from './used-leases.ts';
 
-test("a lease's keys are scanned again only when its cached key is deleted, detached or moved to another shard", (t) => {
+test('checking whether a shard uses a lease rescans its keys only after the key found last is deleted, detached or moved away', (t) => {
   const store = new StoreMachine(new MemoryStorage());
   execute(store, { type: 'leaseGrant', id: 1n, ttlSeconds: 60 });
   for (const key of 'ax') execute(store, put(bytes(key), bytes(''), { lease: 1n }));

@@ -70,7 +70,7 @@ function writeUntil(
   return [...delayed];
 }
 
-test("a drain whose copy is catching up throttles no write, even at over half the copy's speed", () => {
+test('draining a node throttles no write while the new replica is catching up, even with writes at over half the copy speed', () => {
   const store = filled(128);
   assert.deepEqual(writeUntil(store, drain(store), [1.2 * PAGE]), []);
 });
@@ -100,7 +100,7 @@ test('a drain finishes under writes that add no rows', () => {
   assert.deepEqual(writeUntil(store, drain(store), Array(6).fill(PAGE), neverTaken), [PAGE]);
 });
 
-test('a thousand throttled writes send fewer than two credit queries each on average', () => {
+test('a thousand writes throttled by a split ask the shard for permission fewer than twice each on average', () => {
   const writes = 1_000;
   const store = new ByHand({});
   store.hold(GROUP, 'hold');

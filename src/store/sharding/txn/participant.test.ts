@@ -67,7 +67,7 @@ test('detected lock conflicts match a scan of all prepared attempts, also after 
   await fc.assert(holds, { seed: 1, numRuns: 300 });
 });
 
-test('a request that only shares a lock with the prepared attempts does not scan them', (t) => {
+test('the conflict check does not scan prepared transactions if a request overlaps them only in shared locks', (t) => {
   const participant = new Participant();
   participant.lock(attemptOf(1, 'first', [shared('index'), exclusive('orders/1')]));
   const scan = t.mock.method(participant.prepared, 'values');
