@@ -104,7 +104,7 @@ test('a crash gets the time of the last recorded step before it', async (t) => {
   assert.deepEqual([kinds, gaps], [['boot 0', 'step 20', 'crash 20', 'boot 1030'], []]);
 });
 
-test('a node that stops while recording is paused leaves a gap and a crash, and recording does not resume', async (t) => {
+test('a node that stops while its recording is paused is replayed as a gap followed by a crash', async (t) => {
   const { directory, node, replay } = await setUp(t);
   node.send('ignore', BYTES_MAX);
   node.close();

@@ -34,7 +34,7 @@ function startClient() {
   return (count, ...how) => Array.from({ length: count }, () => read(...how));
 }
 
-test('a simulated native client stays with a slow member, and fails over from dead members even without time to retry', () => {
+test('a simulated native client keeps using a slow member that responds, and moves on from members that do not', () => {
   const read = startClient();
   for (const replyMs of [100, 200, 400, 700]) read(1, A, replyMs);
   assert.deepEqual(read(10, A, 900).flat(), new Array(10).fill(A));

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { mergeUnreadValues } from './unread-values.ts';
 
-test('only string values that were never read, of writes with an unknown outcome, are merged', () => {
+test('history simplification gives writes with an unknown outcome the same value, if their string values were never read or compared', () => {
   const put = (value, completeAt = null) => ({ input: { type: 'put', key: 'k', value }, invokeAt: 0, completeAt });
   const history = [
     ...[put('unread'), put('also unread'), put('read'), put('compared'), put(7), put('acknowledged', 1)],
