@@ -215,7 +215,6 @@ test('an empty argument is accepted only as data, as a non-deleting prefix, or f
     'collection import PREFIX',
     'elect --value',
     'snapshot restore --wal-dir',
-    'role grant KEY',
     'role revoke KEY',
     'call get KEY',
     'call put KEY',

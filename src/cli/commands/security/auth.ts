@@ -8,7 +8,7 @@ import { connectBackend } from '../../../store/client/connection.ts';
 import { bytesToJson, prefixEnd, toText } from '../../../store/client/kv/bytes.ts';
 import { toKeyRange } from '../../../store/client/kv/selection.ts';
 import type { Arguments } from '../../arguments.ts';
-import { type Command, UsageError } from '../../command.ts';
+import { type Command, type Flag, UsageError } from '../../command.ts';
 import {
   ENDPOINT_FLAGS,
   HEX_FLAG,
@@ -22,14 +22,15 @@ import { printResult } from '../../output/json.ts';
 import type { Terminal } from '../../terminal.ts';
 
 /** Describes a command that makes one call to etcd's Auth service. */
-interface AuthCommand<Request, Response> extends Pick<Command, 'summary'>, Partial<Pick<Command, 'flags'>> {
+interface AuthCommand<Request, Response>
+  extends Pick<Command, 'summary' | 'mayBeEmpty'>,
+    Partial<Pick<Command, 'flags'>> {
   readonly example: string;
   readonly buildRequest?: (given: Arguments, terminal: Terminal) => Partial<Request> | Promise<Partial<Request>>;
   /** Formats the response of a read-only command. Commands without it print "done". */
   readonly describe?: (response: Response) => readonly [json: object, lines: readonly string[]];
 }
 
-const KEY_FLAGS = { ...SELECTION_FLAGS, ...HEX_FLAG };
 const named = (given: Arguments) => ({ name: given.at(0) });
 const userAndRole = (given: Arguments) => ({ user: given.at(0), role: given.at(1) });
 
@@ -100,18 +101,19 @@ export const role: readonly Command[] = [
   }),
   command('role grant ROLE USE KEY', authService.roleGrantPermission, {
     summary: 'Grant a role access to keys; USE is read, write or readwrite',
-    flags: KEY_FLAGS,
+    flags: keyFlags('to grant access to every key'),
     example: '$0 role grant shop readwrite shop/ --prefix',
     buildRequest: (given) => ({
       role: given.at(0),
-      permission: { type: parsePermissionType(given.at(1)), ...toKeyRange(parseSelection(given, 2)) },
+      permission: { type: parsePermissionType(given.at(1)), ...parseKeys(given, 2) },
     }),
   }),
   command('role revoke ROLE KEY', authService.roleRevokePermission, {
     summary: "Revoke a role's access to keys, given exactly as they were granted",
-    flags: KEY_FLAGS,
+    flags: keyFlags('to revoke a grant of every key'),
+    mayBeEmpty: ['KEY'], // etcdctl can grant a range that starts with the empty key
     example: '$0 role revoke shop shop/ --prefix',
-    buildRequest: (given) => ({ role: given.at(0), ...toKeyRange(parseSelection(given, 1)) }),
+    buildRequest: (given) => ({ role: given.at(0), ...parseKeys(given, 1) }),
   }),
   command('role get ROLE', authService.roleGet, {
     summary: "List a role's permissions",
@@ -143,14 +145,14 @@ export const role: readonly Command[] = [
 function command<Request, Response>(
   usage: string,
   method: Method<Request, Response>,
-  { summary, flags, example, buildRequest, describe }: NoInfer<AuthCommand<Request, Response>>,
+  { summary, flags, mayBeEmpty = [], example, buildRequest, describe }: NoInfer<AuthCommand<Request, Response>>,
 ): Command {
   const words = usage.split(' ');
   return {
     name: words.slice(0, 2).join(' '),
     summary,
     arguments: words.slice(2),
-    mayBeEmpty: ['KEY'],
+    mayBeEmpty,
     flags: { ...flags, ...ENDPOINT_FLAGS },
     notes: `\nExample:\n\n  ${example}\n`,
     async run(given, terminal) {
@@ -186,6 +188,23 @@ function confirmedPassword([password = '', repeated]: readonly string[]): string
   return password;
 }
 
+function keyFlags(purposeOfAll: string): Readonly<Record<string, Flag>> {
+  return {
+    ...SELECTION_FLAGS,
+    prefix: { ...SELECTION_FLAGS.prefix, help: 'Select all keys that start with KEY' },
+    all: {
+      help: 'Select every key, in place of KEY',
+      replacesArgument: purposeOfAll,
+      excludes: ['prefix', 'range', 'hex'],
+    },
+    ...HEX_FLAG,
+  };
+}
+
+function parseKeys(given: Arguments, at: number): Pick<Permission, 'key' | 'end'> {
+  return toKeyRange(given.has('all') ? { prefix: '' } : parseSelection(given, at));
+}
+
 function parsePermissionType(typed: string): PermissionType {
   const found = PermissionType.find((type) => type.toLowerCase() === typed);
   if (found === undefined) throw new UsageError(`USE must be read, write or readwrite: got '${typed}'`);
@@ -196,7 +215,6 @@ function parsePermissionType(typed: string): PermissionType {
 function describeKeys({ key, end }: Permission): string {
   const typed = (flags: readonly string[]): string => shellLine(argumentWords([toText(key)], flags));
   if (end.length === 0) return typed([]);
-  if (isUnbounded(end))
-    return key.length === 0 || isUnbounded(key) ? "'' --prefix" : `${typed([])} and all keys after it`;
+  if (isUnbounded(end)) return key.length === 0 || isUnbounded(key) ? '--all' : `${typed([])} and all keys after it`;
   return typed(Buffer.compare(end, prefixEnd(key)) === 0 ? ['--prefix'] : flagWords('range', toText(end)));
 }
