@@ -59,8 +59,10 @@ function asFlag(name: string, flag: Flag | undefined, { value, source }: Setting
 async function readEnvironment(command: Command, { env, warn }: Terminal): Promise<Map<string, Setting>> {
   const found = new Map<string, Setting>();
   for (const [variable, value] of Object.entries(env)) {
-    if (!variable.startsWith('COTERIE_') || !value || SERVICE_LINK.test(value)) continue;
+    if (!variable.startsWith('COTERIE_') || value === undefined || SERVICE_LINK.test(value)) continue;
     const name = variable.slice('COTERIE_'.length).toLowerCase().replaceAll('_', '-');
+    // An empty variable counts as unset, unless the command judges the flag's empty value itself.
+    if (value === '' && !command.flags[name]?.mayBeEmpty) continue;
     found.set(name, { value, source: `$${variable}` });
     const close = nearest(name, settingsOf([command]));
     if (close === null || (await isSetting(name, command))) continue;

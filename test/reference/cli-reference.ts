@@ -38,7 +38,7 @@ export function cliPage(sections: readonly Section[]): string {
     'The commands for keys, leases, locks, elections, queues and crons accept this flag. Keys and names are then relative to the [namespace](../guide/namespaces.md).',
     flagTable(NAMESPACE_FLAG),
     'The other commands that reach a store refuse the flag. They also refuse `$COTERIE_NAMESPACE` and `namespace` in the config file, except for\n' +
-      'those that only report, such as `status`, `doctor` and `member list`. An empty flag is an error, but an empty variable counts as unset.',
+      'those that only report, such as `status`, `doctor` and `member list`. An empty flag is an error. So is an empty variable, for the commands that accept the flag.',
     '## Values',
     VALUE_SYNTAX.map((line) => `- ${prose(line)}`).join('\n'),
     '## Exit codes',

@@ -113,6 +113,19 @@ test('a prefix that is empty or does not end in a slash is an error that names i
   assert.match(stderr, /got "t1" \(--namespace is set by \$COTERIE_NAMESPACE\)/);
 });
 
+test('an empty $COTERIE_NAMESPACE does not widen a command to the whole store', async () => {
+  const env = { COTERIE_NAMESPACE: '' };
+  await store.put('kept/a', '1');
+  for (const line of ['del --all', 'del kept/ --prefix', 'get kept/a', 'put kept/a 2', 'queue list']) {
+    const { code, stderr } = await cli(line.split(' '), { env });
+    assert.match(stderr, /got "" \(--namespace is set by \$COTERIE_NAMESPACE\)/, line);
+    assert.equal(code, 2);
+  }
+  assert.equal((await cli(['get', 'a', '--namespace', 'kept/'], { env })).stdout, '1\n');
+  // A command that never works inside a namespace cannot be widened.
+  assert.equal((await cli(['alarm', 'disarm'], { env })).code, 0);
+});
+
 test('every command that connects either works inside a namespace or refuses it', async () => {
   for (const { name, flags, arguments: wanted } of await allCommands()) {
     if (!('endpoints' in flags) || 'namespace' in flags) continue;

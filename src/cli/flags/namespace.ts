@@ -12,7 +12,9 @@ export const NAMESPACE_FLAG: Readonly<Record<string, Flag>> = {
     value: 'PREFIX',
     help: 'Work inside this namespace: a key prefix that ends in /, such as tenants/acme/',
     isSetting: true,
-    mayBeEmpty: true, // `parseNamespace` rejects the empty value, like any prefix without a final slash
+    // `parseNamespace` rejects the empty value, like any prefix without a final slash. So an empty variable does not
+    // count as unset, which would widen the command to the whole store.
+    mayBeEmpty: true,
   },
 };
 
