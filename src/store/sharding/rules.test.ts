@@ -534,7 +534,7 @@ describe('safety rules for leases', () => {
     }),
   );
 
-  test('a lease is not granted while a prepared transaction has found it missing', () => {
+  test('a transaction is not refused for a missing lease that is granted while one of its prepares is delayed', () => {
     const store = new ByHand({ router: EagerRouter });
     const prepare = store.hold(LOW, 'prepare');
     const transaction = store.ask(txn([exists('a')], [set('x', GRANT.id)]));

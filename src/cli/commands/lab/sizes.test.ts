@@ -18,7 +18,7 @@ test('--nodes sets the node count for check and sim, and the output says which n
   assert.match(simulated.stdout, /up to 7 nodes/);
 });
 
-test("the verdict states the default instance's restrictions, but not for additional instances", async () => {
+test("check prints what a protocol's default model size leaves out, but not for the protocol's additional checks", async () => {
   const { stdout } = await run('check decentralized-mutex --states 100');
   assert.match(stdout, /Restricted at this size: Each of the two clients makes one attempt.*Liveness is not checked/);
   assert.doesNotMatch((await run('check decentralized-mutex/checks/answers')).stdout, /Restricted/);

@@ -328,8 +328,8 @@ function describeNothingToCancel({ version, groups }: Overview, group: number): 
 }
 
 /**
- * Returns the obstacles that delay a split or merge: groups that are down or full. Other obstacles only affect replica
- * moves.
+ * Returns the splits and merges that wait for a group that is down. If any group is full, returns all placement
+ * obstacles instead.
  */
 function obstaclesToCopying(overview: Overview): readonly string[] {
   return findFullGroups(overview).length > 0 ? overview.obstacles : (overview.blockedTransfers ?? []);

@@ -53,7 +53,7 @@ for (const [what, optionsFor] of Object.entries({
   });
 }
 
-test('an abort during a pause rejects retry() and until() with the abort reason', async () => {
+test('retry() and until() reject with the error of an interrupted sleep', async () => {
   const clock = { sleep: () => Promise.reject(new Error('aborted')) };
   const never = () => false;
   await assert.rejects(retry(clock, fail, RETRY_ALL), /aborted/);

@@ -49,7 +49,8 @@ export function contactsPeers(kind: MemberKind = SERVER): boolean {
 }
 
 /**
- * Returns the reason for the start if this kind's TTLs keep running while the store is closed, or null if they pause.
+ * Returns why the process is starting the store (`open`, `takeover` or `command`). Returns null for kinds of member
+ * whose TTLs always pause while the store is closed.
  */
 export function occasionOf(kind: MemberKind = SERVER): Occasion | null {
   switch (kind.type) {

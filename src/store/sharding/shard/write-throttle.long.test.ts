@@ -94,7 +94,7 @@ test('a drain finishes although writes have saturated its link for many seconds'
   assert.deepEqual(writeUntil(store, drain(store), Array(4).fill(PAGE)), [PAGE]);
 });
 
-test('a drain finishes under writes that add no rows', () => {
+test('draining a node finishes under a stream of large transactions that write nothing', () => {
   const store = filled(40);
   const neverTaken = (request) => txn([], [], [request]);
   assert.deepEqual(writeUntil(store, drain(store), Array(6).fill(PAGE), neverTaken), [PAGE]);

@@ -12,8 +12,8 @@ import { faultsOfKinds, namesFault } from './choice.ts';
 
 const CALL_RUNS_MAX = 200;
 /**
- * Extra runs for overtaken calls, as a fraction of the other runs, if the test has not enabled `overtakenCalls`
- * explicitly.
+ * Limit on extra runs for overtaken calls, as a fraction of `CALL_RUNS_MAX`, or of the other runs with `allFaults`.
+ * Does not apply if the test sets `overtakenCalls: true`.
  */
 const ADDED_SHARE = 0.5;
 

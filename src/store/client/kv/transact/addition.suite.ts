@@ -117,7 +117,7 @@ export function additionSuite(current: () => Store): void {
     );
   });
 
-  it('rejects invalid bounds, and adding to a value that is not a safe integer', async () => {
+  it('tx.add rejects invalid arguments, a stored value that is not an integer, and a sum that overflows', async () => {
     const store = current();
     for (const [value, code] of [
       ['text', 'notANumber'],

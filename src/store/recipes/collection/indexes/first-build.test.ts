@@ -94,7 +94,7 @@ test('the first write builds an index on a defaulted field without rewriting the
   assert.deepEqual((await root.get('u/1')).json(), { email: '1' });
 });
 
-test("after a transaction's put stores index definitions, a lookup without tx is rejected only if it matches the new entry", async () => {
+test('in a transaction that also stores index definitions, a lookup without tx is rejected only if it matches the uncommitted entry', async () => {
   const store = connect();
   const users = usersOf(store, User.partial());
   const byEmail = users.index('email');
