@@ -94,6 +94,16 @@ test('a rate limiter keeps its count after its namespace is garbage-collected or
   assert.equal((await take(store.namespace('a/'))).allowed, false);
 });
 
+test("a closed namespace's rate limiter takes no permit through the namespace that was opened since", async () => {
+  await using store = await open(':memory:');
+  const limiter = () => store.namespace('a/').rateLimiter('api', { limit: 2, windowMs: 600_000 });
+  const closed = limiter();
+  await store.namespace('a/').close();
+  await limiter().take();
+  await assert.rejects(closed.take(), { code: 'closed' });
+  assert.equal((await limiter().take()).allowed, true);
+});
+
 test('a simulation frees no namespace, so that its runs do not depend on the garbage collector', async () => {
   let simulated: unknown;
   let dropped: WeakRef<object>;

@@ -81,6 +81,8 @@ export class RateLimiters {
   }
 
   #limitedKey(scope: string, prefix: string, rate: RateLimit): LimitedKey {
+    // A closed namespace must not be served through one that was reopened. This uncached key rejects with `closed`.
+    if (isClosedNamespace(this.#store)) return new LimitedKey(this.#store, prefix, rate, this.#secondsLeft, () => {});
     const id = `${scope}${prefix}${rate.limit}/${rate.windowMs}`;
     return this.#memory.activate(id, (packed) => {
       const created = new LimitedKey(this.#store, prefix, rate, this.#secondsLeft, () => this.#memory.onIdle(id));
