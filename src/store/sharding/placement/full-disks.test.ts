@@ -219,3 +219,13 @@ test("if one target of a move off two full disks dies, the old replica in that t
   view.nodes[4].health = 'dead';
   assert.deepEqual(planMoves(view, NONE).get(0).to, [...'231']);
 });
+
+test('a replica stays on a filling disk rather than give one zone the majority, even if it then shares no rack', () => {
+  const view = viewOf([1e6, 1e6, 105, 1e6, 1e6, 1e6], [{ replicas: [...'01234'], bytes: 100 }]);
+  const domains = ['east/1', 'east/2', 'west/1', 'west/1', 'north/1', 'east/3'];
+  for (const [index, node] of view.nodes.entries()) node.domain = domains[index];
+  view.settings = { ...view.settings, replicas: 5 };
+  assert.deepEqual([...planMoves(view, NONE).values()], []);
+  view.nodes[5].domain = 'west/2';
+  assert.deepEqual(planMoves(view, NONE).get(0).to, [...'01345']);
+});

@@ -138,10 +138,16 @@ export class Layout {
     return others.reduce((sum, other) => (other === node ? sum : sum + levelsShared(domain, this.domain(other))), 0);
   }
 
-  /** Whether the nodes `to` are spread over failure domains at least as well as the nodes `from`. */
+  /**
+   * Whether the nodes `to` are spread over failure domains at least as well as the nodes `from`. This must hold down to
+   * each level, so that separate racks cannot make up for a shared zone.
+   */
   keepsDiversity(from: readonly NodeId[], to: readonly NodeId[]): boolean {
-    const overlap = (nodes: readonly NodeId[]) => nodes.reduce((sum, node) => sum + this.domainOverlap(node, nodes), 0);
-    return overlap(to) <= overlap(from);
+    const [before, after] = [this.levelsSharedByPairs(from), this.levelsSharedByPairs(to)];
+    const overlap = (pairs: number[], depth: number) => pairs.reduce((sum, levels) => sum + Math.min(levels, depth), 0);
+    for (let depth = Math.max(0, ...after); depth > 0; depth -= 1)
+      if (overlap(after, depth) > overlap(before, depth)) return false;
+    return true;
   }
 
   hasQuorum({ group, move, replicas }: Pick<GroupView, 'group' | 'move' | 'replicas'>): boolean {
@@ -192,6 +198,11 @@ export class Layout {
 
   private domain(node: NodeId): string {
     return this.nodes.get(node)?.domain ?? node;
+  }
+
+  private levelsSharedByPairs(nodes: readonly NodeId[]): number[] {
+    const domains = nodes.map((node) => this.domain(node));
+    return domains.flatMap((domain, index) => domains.slice(0, index).map((other) => levelsShared(domain, other)));
   }
 
   private lightestFirst(nodes: NodeId[]): NodeId[] {
