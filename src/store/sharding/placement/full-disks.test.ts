@@ -229,3 +229,9 @@ test('a replica stays on a filling disk rather than give one zone the majority, 
   view.nodes[5].domain = 'west/2';
   assert.deepEqual(planMoves(view, NONE).get(0).to, [...'01345']);
 });
+
+test('a move for diversity does not start if the copy could fill its target, which would undo the move', () => {
+  const view = viewOf([1e6, 1e6, 250, 1e6], [{ replicas: [...'013'], bytes: 100 }]);
+  assert.equal(planMoves(view, NONE).size, 0);
+  assert.match(describeObstacles(view).join(), /group 0 has replicas that share a failure domain, because 2 lacks/);
+});

@@ -19,6 +19,12 @@ import { AUTOMATIC_MOVES_OFF, describeSkippedRepairs } from './under-replication
 const ONLY_SHARED_DOMAINS =
   "every node with space shares a failure domain with another replica: free some space, or add a node to a full node's domain";
 
+/**
+ * A move for diversity needs space for this many replicas. Until a copy is flushed, its log takes space too. A copy that
+ * fills the disk is undone, which frees the disk, so the same move would start again and again.
+ */
+const DIVERSITY_HEADROOM = 2;
+
 export type Moves = Map<GroupId, Omit<Move, 'from'>>;
 
 /**
@@ -218,7 +224,7 @@ function spreadOverDomains(
   if (nodes.every((node) => layout.domainOverlap(node, nodes) === 0)) return null;
   const [worst, ...others] = worstFirst(nodes, layout);
   assert(worst !== undefined, 'a group whose replicas share a failure domain must have a replica');
-  const next = layout.isLive(worst) ? layout.bestCandidate(others, bytes) : undefined;
+  const next = layout.isLive(worst) ? layout.bestCandidate(others, DIVERSITY_HEADROOM * bytes) : undefined;
   return next !== undefined && layout.domainOverlap(next, others) < layout.domainOverlap(worst, others)
     ? [...others, next]
     : null;
@@ -332,7 +338,7 @@ function describeCrowdedDomains({ groups, nodes }: ClusterView, layout: Layout):
     const { group, replicas, move } = one;
     const [worst, ...others] = worstFirst(replicas, layout);
     if (move !== null || worst === undefined || layout.domainOverlap(worst, others) === 0) return [];
-    const bytes = layout.disks.sizeOf(one);
+    const bytes = DIVERSITY_HEADROOM * layout.disks.sizeOf(one);
     const better = nodes.filter(
       ({ node }) =>
         layout.isLive(node) &&
