@@ -352,7 +352,8 @@ function openAsReader(environment: string): RootDatabase<Buffer, string> {
   const root = runBeforeExit(() => withCloseOnExec(dataFileOf(environment), () => openEnvironment(environment)));
   // LMDB creates world-readable files, so restrict them. `openNodeData` reports any that cannot be restricted.
   for (const path of [dataFileOf(environment), lockFileOf(environment)]) closeToOthers(path);
-  root.useReadTransaction().done();
+  // An exit that has waited for the open terminates this thread now, and lmdb would abort the process inside this call.
+  runBeforeExit(() => root.useReadTransaction().done());
   return root;
 }
 

@@ -1,13 +1,16 @@
 // Slow: the quick run omits this file.
 // Needs its own process: it counts and calls the exit listeners of the process.
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
+import { Worker } from 'node:worker_threads';
 import { freePorts } from '../../../../test/support/ports.ts';
 import { sample } from '../../../../test/support/seeds.ts';
 import { Subprocess } from '../../../../test/support/subprocess.ts';
 import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
+import { closeGate, createGate } from '../exit-gate.ts';
 import { loadLmdb } from '../installation.ts';
 import { LmdbEngine } from './engine.ts';
 import { openEnvironment } from './environment.ts';
@@ -63,6 +66,42 @@ test('the exit hook aborts the running transaction, which is retried if the proc
     await flush;
     assert.equal(flushedVersion(), version);
   }
+});
+
+test('a thread starts no read after an open that an exit has waited for', async (t) => {
+  const program = `
+    const { parentPort, workerData } = require('node:worker_threads');
+    const [gate] = workerData.coterieExitGates;
+    const lmdb = require(workerData.installation).loadLmdb();
+    const { open } = lmdb;
+    lmdb.open = (options) => {
+      const root = open(options);
+      const { useReadTransaction } = root;
+      root.useReadTransaction = () => {
+        root.useReadTransaction = useReadTransaction;
+        parentPort.postMessage({ isClosed: Atomics.load(gate, 0) === 1 });
+        return root.useReadTransaction();
+      };
+      parentPort.postMessage('opened');
+      while (Atomics.load(gate, 0) === 0) Atomics.wait(gate, 0, 0, 5);
+      return root;
+    };
+    void require(workerData.engine).LmdbEngine.open(workerData.directory).close();`;
+  const gate = createGate();
+  const workerData = {
+    installation: join(import.meta.dirname, '../installation.ts'),
+    engine: join(import.meta.dirname, 'engine.ts'),
+    directory: temporaryDirectory(t),
+    coterieExitGates: [gate],
+  };
+  const worker = new Worker(program, { eval: true, workerData });
+  await once(worker, 'message');
+  const [read, ended] = [once(worker, 'message'), once(worker, 'exit')];
+  await closeGate(gate);
+  await sleep(200);
+  gate.fill(0, 0, 1); // the process survives, so the gate opens again
+  await ended;
+  assert.deepEqual(await read, [{ isClosed: false }]);
 });
 
 test("the lmdb binding's memory is patched only in an application's worker threads", async (t) => {
