@@ -4,7 +4,7 @@
  * Prints Markdown tables with the medians of the rounds. See `--help`.
  *
  * - Each cluster runs the loads twice: when it is new, and V8 is still compiling a member's code on the same cores, and
- *   then in the steady state. The second pass also finds more data in the store, and etcd's writes are slower in it.
+ *   then in the steady state. The second pass also finds more data in the store, which can slow etcd's writes.
  * - Keys have 8 bytes, and values 256 random bytes unless the row says otherwise. Every put writes a new key, and gets
  *   cycle through 5,000 keys. A load has 3,000 to 100,000 requests, and every response is checked.
  * - A single client sends puts to the leader, and gets to each member in turn. Otherwise ten clients share each
