@@ -2,8 +2,8 @@
 # docs/internals/test-suites.md has the rules for .ci/round and .ci/round-count.
 
 round_count=$(<.ci/round-count)
-# The short conformance run is in the round whose long files take the least time.
-conformance_round=0
+# The short conformance run is in the round with the fewest long files.
+conformance_round=4
 
 # Prints the parts that together run every test once. The GitHub workflow makes a job of each.
 all_parts() {
