@@ -37,7 +37,7 @@ const REPLICATION_CHOICES: Choices<Required<Limits>> = {
   quiescentLogBytes: [0, 500],
 };
 
-const STORE_CHOICES: Choices<Omit<StoreLimits, 'deadlineClockIntervalMs'>> = {
+const STORE_CHOICES: Choices<StoreLimits> = {
   longCommandSteps: [1, 2],
   keysPerStep: [1, 1, 2, 3],
   writeRowsPerStep: [3, 20],
@@ -57,6 +57,7 @@ const STORE_CHOICES: Choices<Omit<StoreLimits, 'deadlineClockIntervalMs'>> = {
   leaseFirstCheckpointMs: [0, 100],
   leaseRenewedCheckpointMs: [100, 200],
   leaseClockIntervalMs: [100, 300],
+  deadlineClockIntervalMs: [100, 300],
   watchEventsMax: [1, 4],
   watchBytesMax: [1, 100],
 };
