@@ -5,6 +5,7 @@
  * So a slow machine changes no correct result: it can only hide an exit that comes too early.
  */
 import { connect, open } from 'coterie';
+import { suspend } from '../../support/suspend.ts';
 
 /** Longer than the timers that a call leaves behind. */
 const HELD_MS = 1_000;
@@ -38,8 +39,8 @@ const WAITS = {
   'a wait for a permit': (store) => acquireTwice(() => store.semaphore('permits', 1).acquire()),
   'a campaign': (store) => acquireTwice(() => store.elect('leader')),
   ...(serverPid !== undefined && {
-    'a call to a paused server'(store) {
-      process.kill(serverPid, 'SIGSTOP');
+    async 'a call to a paused server'(store) {
+      await suspend(serverPid);
       const put = store.put('key', 'late');
       return () => {
         process.kill(serverPid, 'SIGCONT');

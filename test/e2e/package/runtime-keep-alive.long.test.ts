@@ -6,12 +6,14 @@ import { before, describe, type TestContext, test } from 'node:test';
 import { runRecorded } from '../../../src/cli/recorded-terminal.fixture.ts';
 import { open } from '../../../src/exports/coterie.ts';
 import { execute } from '../../support/command.ts';
+import { ROOT } from '../../support/paths.ts';
 import { freePorts } from '../../support/ports.ts';
 import { TestCluster } from '../../support/servers/cluster.ts';
 import { PATIENCE_MS } from '../../support/until.ts';
 import { Project, RUNTIMES } from './runtimes.ts';
 
-const PROGRAM = 'keep-alive.mjs';
+/** The copy keeps the program's folder, so that its import of `test/support` resolves. */
+const PROGRAM = 'test/e2e/package/keep-alive.mjs';
 const WRITER = 'write-and-end.mjs';
 const OWN_NODE = { name: `Node ${process.versions.node}`, command: [process.execPath], skip: false };
 
@@ -29,6 +31,8 @@ const { newPath, env } = project;
 before(() => {
   project.install();
   cpSync(join(import.meta.dirname, 'keep-alive-program.js'), join(project.directory, PROGRAM));
+  for (const path of ['test/support/suspend.ts', 'test/support/until.ts'])
+    cpSync(join(ROOT, path), join(project.directory, path));
   const writer = `
     import { open } from 'coterie';
     const { directory, options } = JSON.parse(process.argv[2]);
