@@ -16,7 +16,7 @@ import { mebibytesOf } from '../../support/process-usage.ts';
 import { IS_WIDE } from '../../support/seeds.ts';
 import { Subprocess } from '../../support/subprocess.ts';
 import { skipUnless } from '../../support/tools.ts';
-import { until } from '../../support/until.ts';
+import { PATIENCE_MS, until } from '../../support/until.ts';
 
 const MIB = 2 ** 20;
 const KEYS = 200;
@@ -111,7 +111,8 @@ test('sharded: a server in a container refuses reads that would exhaust its memo
   using client = new TestClient(address, { 'grpc.max_receive_message_length': -1 });
   const read = (count: number, key: string, end = '') => {
     const inner = txn([], Array(count / 2).fill(range(Buffer.from(key), { end: Buffer.from(end) })));
-    return client.call(kvService.txn, txn([], [inner, inner]));
+    // Without a deadline the server allows 5 s, which these reads exceed on a busy machine.
+    return client.call(kvService.txn, txn([], [inner, inner]), { timeoutMs: PATIENCE_MS });
   };
   assert.equal((await read(180, 'p/1')).responses.length, 2);
   await assert.rejects(read(200, 'p/', 'p0'), { details: /larger than 256 MiB/ });
