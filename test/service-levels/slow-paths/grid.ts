@@ -108,9 +108,15 @@ const MISSES = new Map([
 
 const SEED_COUNT = 12;
 
+/** Cases of `MEANS` that need more than `SEED_COUNT` seeds, because a mean of so few varies by more than the budget. */
+const SEED_COUNTS = new Map([
+  // With a standard deviation of 22 points, the standard error is 6.3 points for 12 seeds, and 2.2 for 96.
+  ['puts in a shard, syncs of 1500 ms, timeout 7000 ms, 40 a second, native', 96],
+]);
+
 /**
  * Further cases that miss their budget, and whose result varies by 20 points or more between seeds. One extra message
- * anywhere changes a seed's run, so these must match 0.10's mean success rate over the seeds from 1 to `SEED_COUNT`.
+ * anywhere changes a seed's run, so these must match 0.10's mean success rate over the same seeds, counted from 1.
  */
 const MEANS = new Map([
   ['puts, round trips of 2000 ms, timeout 7000 ms, 200 a second, native', 55],
@@ -188,10 +194,11 @@ const SAMPLE = [
   'transactions across shards, syncs of 700 ms, timeout 7000 ms, 40 a second, native',
 ];
 
-async function meanPercent(cell: Cell): Promise<number> {
+async function meanPercent(cell: GridCell): Promise<number> {
+  const seedCount = SEED_COUNTS.get(cell.title) ?? SEED_COUNT;
   let sum = 0;
-  for (let seed = 1; seed <= SEED_COUNT; seed += 1) sum += (await measure(cell, seed)).percent;
-  return Math.round(sum / SEED_COUNT);
+  for (let seed = 1; seed <= seedCount; seed += 1) sum += (await measure(cell, seed)).percent;
+  return Math.round(sum / seedCount);
 }
 
 function assertNoWorse(percent: number, before: number): void {
