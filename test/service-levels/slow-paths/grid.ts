@@ -108,7 +108,7 @@ const MISSES = new Map([
 
 const SEED_COUNT = 12;
 
-/** Cases of `MEANS` that need more than `SEED_COUNT` seeds, because a mean of so few varies by more than the budget. */
+/** Cases of `MEANS` that need more seeds, because their mean over `SEED_COUNT` varies by more than `pointsLostMax`. */
 const SEED_COUNTS = new Map([
   // With a standard deviation of 22 points, the standard error is 6.3 points for 12 seeds, and 2.2 for 96.
   ['puts in a shard, syncs of 1500 ms, timeout 7000 ms, 40 a second, native', 96],
