@@ -1,6 +1,6 @@
 /**
- * Flow control should not shed requests that the store could serve without it. The three maps below list the cases in
- * which it still does.
+ * Flow control should not shed requests that the store could serve without it. `MISSES`, `MEANS` and `QUORUM_MISSES` list
+ * the cases in which it still does.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -108,7 +108,7 @@ const MISSES = new Map([
 
 const SEED_COUNT = 12;
 
-/** Cases of `MEANS` that need more seeds, because their mean over `SEED_COUNT` varies by more than `pointsLostMax`. */
+/** The number of seeds for those cases of `MEANS` that use more than `SEED_COUNT`. */
 const SEED_COUNTS = new Map([
   // With a standard deviation of 22 points, the standard error is 6.3 points for 12 seeds, and 2.2 for 96.
   ['puts in a shard, syncs of 1500 ms, timeout 7000 ms, 40 a second, native', 96],
@@ -126,7 +126,8 @@ const MEANS = new Map([
   ['puts in a shard, syncs of 1500 ms, timeout 7000 ms, 120 a second, native', 24],
   ['puts in a shard, syncs of 1500 ms, timeout 7000 ms, 120 a second, grpc', 93],
   ['transactions across shards, round trips of 200 ms, timeout 1000 ms, 40 a second, native', 65],
-  // Each seed serves either about 30% or 100%, so even the mean varies. The mean for 0.10 was 55%.
+  // Each seed serves either about 30% or 100%, so the mean of 12 has a standard error of 10 points, and this rate allows
+  // for it. Over 96 seeds, 0.10 serves 66% and 0.11 serves 62%, each with a standard error of 3.6 points.
   ['transactions across shards, round trips of 500 ms, timeout 3000 ms, 40 a second, native', 38],
   ['transactions across shards, syncs of 1500 ms, timeout 7000 ms, 120 a second, grpc', 66],
 ]);
